@@ -63,18 +63,17 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     public Task An_agent_that_stops_hands_the_singletons_over_and_is_not_taken_for_dead() => lab.TestAsync(async () =>
     {
         await WaitForMembersAsync(3);
-        var first = await HolderAsync();
+        var first = await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
 
         Assert.Equal(0, first.Agent!.Terminate());
-        var next = await HolderAsync();
-        Assert.NotEqual(first, next);
+        var next = await NodeAdmin.WaitForSingletonsAsync(lab.Nodes.Except([first]));
         await LabWait.UntilAsync(
             async () => (await FabricTool.RunAsync(next, "events", "--entity", "observed/agents/default")).Stdout
                 .Contains($"the agent of {first.Lab.Name} has left the others", StringComparison.Ordinal), "the others have seen it leave", FormedWithin);
 
         await first.StartAsync();
         await WaitForMembersAsync(3);
-        Assert.Equal(next, await HolderAsync());
+        Assert.Equal(next, await NodeAdmin.WaitForSingletonsAsync(lab.Nodes));
     });
 
     /// <summary>Whoever asks need not know on which node the pod is, or was.</summary>
@@ -94,20 +93,4 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
         }
         return true;
     }, $"{count} agents are one cluster", FormedWithin);
-
-    /// <summary>The node on which the singletons run, as all that serve agree.</summary>
-    private async Task<EndToEndNode> HolderAsync()
-    {
-        EndToEndNode? holder = null;
-        await LabWait.UntilAsync(async () =>
-        {
-            var serving = lab.Nodes.Where(n => n.IsServing).ToArray();
-            var names = new HashSet<string?>();
-            foreach (var node in serving)
-                names.Add((await NodeAdmin.MembersAsync(node)).Members.FirstOrDefault(m => m.IsSingleton)?.Node.Value);
-            holder = names is { Count: 1 } ? serving.FirstOrDefault(n => n.Lab.Name == names.Single()) : null;
-            return holder is not null;
-        }, "all agree on who runs the singletons", FormedWithin);
-        return holder!;
-    }
 }

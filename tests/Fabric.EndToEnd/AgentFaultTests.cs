@@ -30,7 +30,7 @@ public sealed class AgentFaultTests(AgentFaultLab lab) : IClassFixture<AgentFaul
                 }
                 return true;
             }, "the three go on without the two", FormedWithin);
-            await HolderAsync();
+            await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
         }
         finally
         {
@@ -41,11 +41,11 @@ public sealed class AgentFaultTests(AgentFaultLab lab) : IClassFixture<AgentFaul
     [SkippableFact]
     public Task A_holder_of_the_singletons_that_was_paused_for_long_gives_way() => KeepingCidrsAsync(async () =>
     {
-        var first = await HolderAsync();
+        var first = await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
         first.Agent!.Pause();
         try
         {
-            await LabWait.UntilAsync(async () => await HolderAsync(lab.Nodes.Where(n => n != first)) != first, "another runs the singletons", FormedWithin);
+            await NodeAdmin.WaitForSingletonsAsync(lab.Nodes.Except([first]));
         }
         finally
         {
@@ -82,7 +82,7 @@ public sealed class AgentFaultTests(AgentFaultLab lab) : IClassFixture<AgentFaul
         var before = await CidrsAsync();
         await fault();
         await WaitUntilWholeAsync();
-        await HolderAsync();
+        await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
         Assert.Equal(before, await CidrsAsync());
     });
 
@@ -99,21 +99,6 @@ public sealed class AgentFaultTests(AgentFaultLab lab) : IClassFixture<AgentFaul
 
     private async Task<string> CidrsAsync() => string.Join(", ",
         (await NodeAdmin.MembersAsync(lab.First)).Members.OrderBy(m => m.Node).Select(m => $"{m.Node} {string.Join(' ', m.PodCidrs)}"));
-
-    /// <summary>The node that runs the singletons, once these nodes agree on it.</summary>
-    private async Task<EndToEndNode> HolderAsync(IEnumerable<EndToEndNode>? asked = null)
-    {
-        EndToEndNode? holder = null;
-        await LabWait.UntilAsync(async () =>
-        {
-            var names = new HashSet<string?>();
-            foreach (var node in asked ?? lab.Nodes)
-                names.Add((await NodeAdmin.MembersAsync(node)).Members.FirstOrDefault(m => m.IsSingleton)?.Node.Value);
-            holder = names is { Count: 1 } ? lab.Nodes.FirstOrDefault(n => n.Lab.Name == names.Single()) : null;
-            return holder is not null;
-        }, "all agree on who runs the singletons", FormedWithin);
-        return holder!;
-    }
 
     private static void Cut(EndToEndNode[] few, EndToEndNode[] many)
     {

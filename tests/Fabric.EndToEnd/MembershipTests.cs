@@ -9,6 +9,7 @@ namespace Fabric.EndToEnd;
 public sealed class MembershipLab() : EndToEndLab(3, ("lease-duration", "5s"), ("quarantine", "0s"));
 
 /// <summary>Nodes that stop, die, are drained, removed and installed anew, with real agents.</summary>
+/// <remarks>How long the singletons take to move is tested on simulated time, in Fabric.Cluster.Tests.</remarks>
 public sealed class MembershipTests(MembershipLab lab) : IClassFixture<MembershipLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);
@@ -24,18 +25,13 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     [SkippableFact]
     public Task A_clean_stop_hands_the_singletons_over_at_once() => lab.TestAsync(async () =>
     {
-        var holder = await HolderAsync(lab.First);
-        var other = lab.Nodes.First(n => n != holder);
-        var stopped = DateTimeOffset.UtcNow;
+        var holder = await WaitForSingletonsAsync(lab.Nodes);
         Assert.Equal(0, holder.Agent!.Terminate());
         try
         {
-            await LabWait.UntilAsync(async () => await HolderAsync(other) != holder, "another node has the singletons", Long);
-            var moved = (await StreamAsync<MembershipEvent.SingletonMoved>(Membership.Id("default")))[^1];
-            Assert.NotEqual(holder.Lab.Name, moved.Node.Value);
-            // What a lease that runs out would take.
-            Assert.True(moved.Since - stopped < TimeSpan.FromSeconds(5), $"took {moved.Since - stopped}");
-            await WaitForStateAsync(other, holder, "down");
+            // Nobody has to wait until its lease has run out.
+            Assert.NotEqual(holder.Lab.Name, await LeaseHolderAsync());
+            await WaitForStateAsync(await WaitForSingletonsAsync(lab.Nodes.Except([holder])), holder, "down");
         }
         finally
         {
@@ -46,19 +42,16 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     [SkippableFact]
     public Task The_singletons_node_killed_in_the_middle_of_joins_is_replaced_and_no_cidr_is_given_twice() => lab.TestAsync(async () =>
     {
-        var holder = await HolderAsync(lab.First);
+        var holder = await WaitForSingletonsAsync(lab.Nodes);
         var joining = Enumerable.Range(0, 2).Select(_ => lab.NewNode()).ToList();
         try
         {
             joining.ForEach(n => n.Launch());
             await LabWait.UntilAsync(
                 () => Task.FromResult(joining.Exists(n => n.Log.Contains("joined cluster", StringComparison.Ordinal))), "one has a lease", Long);
-            var killed = DateTimeOffset.UtcNow;
             holder.Agent!.Kill();
             await Task.WhenAll(joining.Select(n => n.WaitUntilReadyAsync()));
-            var moved = (await StreamAsync<MembershipEvent.SingletonMoved>(Membership.Id("default")))[^1];
-            Assert.NotEqual(holder.Lab.Name, moved.Node.Value);
-            Assert.True(moved.Since - killed <= TimeSpan.FromSeconds(10), $"took {moved.Since - killed}, twice the lease duration is 10 s");
+            await WaitForSingletonsAsync([.. lab.Nodes.Except([holder]), .. joining]);
             await WaitForStateAsync(joining[0], holder, "unreachable");
             var held = (await MembersAsync(joining[0])).Members.SelectMany(m => m.PodCidrs).ToList();
             Assert.True(held.Count >= 5 && held.Distinct().Count() == held.Count, string.Join(", ", held));
@@ -71,6 +64,8 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
                 await GoneAsync(node);
                 node.Dispose();
             }
+            // One of those may have had the singletons.
+            await WaitForSingletonsAsync(lab.Nodes);
         }
     });
 
@@ -213,11 +208,15 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
         Assert.Contains("10.245.0.0/20", text, StringComparison.Ordinal);
     });
 
-    private async Task<EndToEndNode> HolderAsync(EndToEndNode asked)
+    private async Task<string?> LeaseHolderAsync()
     {
-        var name = (await MembersAsync(asked)).Members.Single(m => m.IsSingleton).Node.Value;
-        return lab.Nodes.Single(n => n.Lab.Name == name);
+        await using var store = OpenStore();
+        return await store.ReadLeasesAsync(SingletonLeaseRecord.LeaseName, default) is [var lease]
+            ? SingletonLeaseRecord.TryDecode(lease.Value.Span)!.Node.Value
+            : null;
     }
+
+    private IClusterStore OpenStore() => ClusterStoreUri.Parse(lab.First.Options["cluster-store"]).Open("default", TimeProvider.System);
 
     /// <summary>How often one of the lab's own nodes has left the mesh; those that other tests removed leave some time after them.</summary>
     private async Task<int> LeftAsync() => (await StreamAsync<MeshEvent.VtepLeft>(VtepMesh.Id("default")))
@@ -233,7 +232,7 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     private async Task<List<T>> StreamAsync<T>(PersistenceId stream)
         where T : IEvent
     {
-        await using var store = ClusterStoreUri.Parse(lab.First.Options["cluster-store"]).Open("default", TimeProvider.System);
+        await using var store = OpenStore();
         var events = new List<T>();
         await foreach (var envelope in store.ReadAsync(stream, 1, CancellationToken.None))
         {

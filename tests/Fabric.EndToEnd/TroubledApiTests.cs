@@ -53,7 +53,7 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
     public Task With_others_who_write_the_same_objects_and_two_singletons_nothing_is_lost_or_given_twice() => lab.TestAsync(async () =>
     {
         await using var rival = RivalWriter.Start(lab.Api);
-        var holder = (await HolderAsync(lab.First))!;
+        var holder = await WaitForSingletonsAsync(lab.Nodes);
         var others = lab.Nodes.Where(n => n != holder).ToList();
         using var late = lab.NewNode();
         await MustBeWholeAsync(await PodChurn.DuringAsync(others, async _ =>
@@ -62,7 +62,9 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
             try
             {
                 late.Launch();
-                await LabWait.UntilAsync(async () => await HolderAsync(others[0]) is { } next && next != holder, "another has taken over", Long);
+                // It may be the one that takes over.
+                await late.WaitUntilReadyAsync();
+                await WaitForSingletonsAsync([.. others, late]);
                 await CreateAsync(others[0], "1");
             }
             finally
@@ -71,7 +73,6 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
             }
             // The one that slept takes itself for the holder until its next write.
             await Task.WhenAll(lab.Nodes.Select((n, i) => CreateAsync(n, $"{i + 2}")));
-            await late.WaitUntilReadyAsync();
             var rounds = rival.Rounds;
             await LabWait.UntilAsync(() => Task.FromResult(rival.Rounds > rounds + 1), "all objects have been written to once more", Long);
         }));
@@ -115,12 +116,6 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
         Assert.True(node.IsServing);
         log.MustBeAtMost(1);
     });
-
-    private async Task<EndToEndNode?> HolderAsync(EndToEndNode asked)
-    {
-        var name = (await MembersAsync(asked)).Members.FirstOrDefault(m => m.IsSingleton)?.Node.Value;
-        return lab.Nodes.FirstOrDefault(n => n.Lab.Name == name);
-    }
 
     /// <summary>All are members, have tunnels to each other, and have exactly these pods, which reach each other.</summary>
     private async Task MustBeWholeAsync(Pod[][] pods)

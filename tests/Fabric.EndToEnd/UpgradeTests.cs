@@ -25,13 +25,7 @@ public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
         foreach (var program in new[] { null, Shipped.ReleasedAgent })
         {
             await RollingRestart.MustLoseNothingAsync(lab, node => node.Program = program);
-            await LabWait.UntilAsync(async () =>
-            {
-                var holders = new HashSet<string>();
-                foreach (var node in lab.Nodes)
-                    holders.Add(string.Join(' ', (await NodeAdmin.MembersAsync(node)).Members.Where(m => m.IsSingleton).Select(m => m.Node.Value)));
-                return holders is { Count: 1 } && lab.Nodes.Any(n => n.Lab.Name == holders.Single());
-            }, "all agree on one node that runs the singletons");
+            await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
             using var pod = await lab.First.AddPodAsync();
             (await pod.DelAsync()).MustSucceed();
         }

@@ -58,6 +58,23 @@ internal static class NodeAdmin
     public static Task WaitForStateAsync(EndToEndNode asked, EndToEndNode member, string state) => LabWait.UntilAsync(
         async () => (await MemberAsync(asked, member))?.State == state, $"{member.Lab.Name} is {state}", TimeSpan.FromSeconds(60));
 
+    /// <summary>Until these nodes agree that one of them runs the singletons.</summary>
+    /// <remarks>A node names the last holder until the next one has spoken, and none at all if the last one was removed.</remarks>
+    public static async Task<EndToEndNode> WaitForSingletonsAsync(IEnumerable<EndToEndNode> among)
+    {
+        EndToEndNode[] nodes = [.. among];
+        EndToEndNode? holder = null;
+        await LabWait.UntilAsync(async () =>
+        {
+            var names = new HashSet<string?>();
+            foreach (var node in nodes)
+                names.Add((await MembersAsync(node)).Members.SingleOrDefault(m => m.IsSingleton)?.Node.Value);
+            holder = names.Count == 1 ? nodes.FirstOrDefault(n => names.Contains(n.Lab.Name)) : null;
+            return holder is not null;
+        }, $"{string.Join(", ", nodes.Select(n => n.Lab.Name))} agree which of them runs the singletons", TimeSpan.FromSeconds(120));
+        return holder!;
+    }
+
     /// <summary>Until each node has a tunnel to the other one, and the flows for it.</summary>
     public static Task WaitForTunnelsAsync(EndToEndNode one, EndToEndNode other, TimeSpan within) => LabWait.UntilAsync(
         async () => await HasTunnelAsync(one, other) && await HasTunnelAsync(other, one),
