@@ -12,7 +12,7 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
 {
     private static readonly AddressRange Pool = AddressRange.Parse("198.18.0.0-198.19.255.255");
 
-    private readonly Dictionary<string, ServiceSighting> _services = Enumerable.Range(0, services).Select(Service).ToDictionary(s => s.Ref.Uid);
+    private readonly Dictionary<string, ClaimSighting> _services = Enumerable.Range(0, services).Select(Service).ToDictionary(s => s.Ref.Uid);
     private int _nodes;
 
     /// <summary>How many Services have an address in their status.</summary>
@@ -39,7 +39,7 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
     public void Answer(AddressAnswers answers)
     {
         Answers++;
-        foreach (var (uid, answer) in answers.Services)
+        foreach (var (uid, answer) in answers.Claims)
         {
             if (answer.Addresses is not { IsEmpty: false } addresses || !_services[uid].Shown.IsEmpty)
                 continue;
@@ -58,10 +58,10 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
 
     public IAddressObjects FollowAddresses() => this;
 
-    private static ServiceSighting Service(int number)
+    private static ClaimSighting Service(int number)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"web-{number:00000}");
-        return new ServiceSighting(new ObjectRef("Service", "shop", name, $"uid-{name}", "1"), [false], [], ["public"]);
+        return new ClaimSighting(new ObjectRef("Service", "shop", name, $"uid-{name}", "1"), [false], [], ["public"]);
     }
 
     /// <summary>Node and Network objects: nobody has read them.</summary>

@@ -9,7 +9,7 @@ internal static class EgressVerdict
     /// <param name="held">The addresses that the object has.</param>
     /// <param name="trouble">Why it lacks an address, or has not the one that it asks for; null if it has all.</param>
     /// <param name="placeOf">The node that has an address; null: none.</param>
-    public static EgressReport On(ServiceSighting seen, IEnumerable<IpAddress> held, string? trouble, Func<IpAddress, NodeName?> placeOf)
+    public static EgressReport On(ClaimSighting seen, IEnumerable<IpAddress> held, string? trouble, Func<IpAddress, NodeName?> placeOf)
     {
         ImmutableArray<IpAddress> addresses = [.. held.Order()];
         ImmutableArray<IpAddress> nowhere = [.. addresses.Where(a => placeOf(a) is null)];

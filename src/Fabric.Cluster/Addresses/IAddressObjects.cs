@@ -26,7 +26,7 @@ public interface IAddressObjects
     Task RunAsync(CancellationToken cancellationToken);
 }
 
-public sealed record AddressSightings(ImmutableArray<PoolSighting> Pools, ImmutableArray<ServiceSighting> Services);
+public sealed record AddressSightings(ImmutableArray<PoolSighting> Pools, ImmutableArray<ClaimSighting> Claims);
 
 /// <summary>An AddressPool object.</summary>
 /// <param name="Generation">Changes with the spec.</param>
@@ -40,7 +40,7 @@ public sealed record PoolSighting(
 /// </param>
 /// <param name="Shown">The addresses in its status.</param>
 /// <param name="Pools">The pools that are for it, the first one first.</param>
-public sealed record ServiceSighting(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
+public sealed record ClaimSighting(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
 {
     /// <summary>Whether it asks for Fabric by name. Other load balancers may serve a Service that names nobody.</summary>
     public bool IsFabrics { get; init; }
@@ -82,13 +82,13 @@ public sealed record EgressAsk(long Generation, string? Pods);
 
 /// <summary>What the objects should say, by their uids.</summary>
 public sealed record AddressAnswers(
-    ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, ServiceAnswer> Services)
+    ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, ClaimAnswer> Claims)
 {
     public static AddressAnswers None { get; } = new(
         ImmutableSortedDictionary.Create<string, PoolReport>(StringComparer.Ordinal),
-        ImmutableSortedDictionary.Create<string, ServiceAnswer>(StringComparer.Ordinal));
+        ImmutableSortedDictionary.Create<string, ClaimAnswer>(StringComparer.Ordinal));
 
-    /// <summary>Beside what <see cref="Services"/> has for the same objects.</summary>
+    /// <summary>Beside what <see cref="Claims"/> has for the same objects.</summary>
     public ImmutableSortedDictionary<string, EgressReport> Egresses { get; init; } =
         ImmutableSortedDictionary.Create<string, EgressReport>(StringComparer.Ordinal);
 }
@@ -110,4 +110,4 @@ public sealed record PoolReport(long Generation, int Used, long Free, bool IsRea
 
 /// <param name="Addresses">What the Service's status should name; null leaves it as it is.</param>
 /// <param name="Trouble">Why it lacks an address, or has not the one that it asks for; null if it has all.</param>
-public sealed record ServiceAnswer(ImmutableArray<IpAddress>? Addresses, string? Trouble);
+public sealed record ClaimAnswer(ImmutableArray<IpAddress>? Addresses, string? Trouble);

@@ -31,7 +31,7 @@ internal sealed partial class SingletonWork
         _addressAnswers = null;
         if (AddressObjects?.Look() is not { } seen)
             return null;
-        var objects = seen with { Services = [.. seen.Services.Select(WithFamilies)] };
+        var objects = seen with { Claims = [.. seen.Claims.Select(WithFamilies)] };
         if (await ReadAddressesAsync(faults, cancellationToken) is { } unread)
             return unread;
         var verdicts = PoolVerdict.Of(objects.Pools, [.. TakenAddresses()]);
@@ -39,24 +39,24 @@ internal sealed partial class SingletonWork
             return noPools;
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
         // First their pods and then the addresses: the pods of an object that is gone are not cut off.
-        var numbers = await KeepEgressesAsync(objects.Services, refused, faults, cancellationToken);
-        if (await TakeBackAsync(objects.Services, faults, cancellationToken) is { } notBack)
+        var numbers = await KeepEgressesAsync(objects.Claims, refused, faults, cancellationToken);
+        if (await TakeBackAsync(objects.Claims, faults, cancellationToken) is { } notBack)
             return notBack;
         var (rested, next) = _restingAddresses.Look(_addresses.State.Resting, _settings.Quarantine);
         if (!rested.IsEmpty && Unless(await _addresses.AskAsync(new ClusterAddresses.Command.EndRest(rested), cancellationToken), faults) is { } restless)
             return restless;
-        var (refusals, retry) = await GiveAsync(objects.Services, faults, cancellationToken);
+        var (refusals, retry) = await GiveAsync(objects.Claims, faults, cancellationToken);
         var held = HeldByUid();
-        var answers = objects.Services.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, Answer, StringComparer.Ordinal);
+        var answers = objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, Answer, StringComparer.Ordinal);
         _addressAnswers = () => new AddressAnswers(
             verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.Report(_addresses.State), StringComparer.Ordinal), answers)
         {
-            Egresses = objects.Services.Where(s => s.Egress is not null && answers.ContainsKey(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid,
+            Egresses = objects.Claims.Where(s => s.Egress is not null && answers.ContainsKey(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid,
                 s => EgressVerdict.On(s, held[s.Ref.Uid].Select(h => h.Address), answers[s.Ref.Uid].Trouble, PlaceOf), StringComparer.Ordinal),
         };
         return Sooner(Sooner(next, numbers), retry);
 
-        ServiceAnswer Answer(ServiceSighting s) => VerdictOn(s, held).Answer(
+        ClaimAnswer Answer(ClaimSighting s) => VerdictOn(s, held).Answer(
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var number) ? [number] : Array.Empty<string>()]);
     }
 
@@ -105,9 +105,9 @@ internal sealed partial class SingletonWork
     }
 
     private async Task<TimeSpan?> TakeBackAsync(
-        ImmutableArray<ServiceSighting> services, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
+        ImmutableArray<ClaimSighting> claims, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
     {
-        var (present, held) = (services.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), HeldByUid());
+        var (present, held) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), HeldByUid());
         foreach (var (address, use) in held.SelectMany(h => h).ToList())
         {
             var seen = present.GetValueOrDefault(use.Holder.Uid);
@@ -122,11 +122,11 @@ internal sealed partial class SingletonWork
 
     /// <returns>What was refused to each Service that was looked at, by its uid, with a null beside; and when to go on with the others.</returns>
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> GiveAsync(
-        ImmutableArray<ServiceSighting> services, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
+        ImmutableArray<ClaimSighting> claims, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
     {
         var (held, refusals, asked) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
         TimeSpan? retry = null;
-        foreach (var seen in services)
+        foreach (var seen in claims)
         {
             refusals.Add((seen.Ref.Uid, null));
             foreach (var give in VerdictOn(seen, held).Wants())
@@ -165,6 +165,6 @@ internal sealed partial class SingletonWork
     private ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> HeldByUid() => _addresses.State.Held
         .SelectMany(h => h.Value.Select(use => (Address: h.Key, Use: use))).ToLookup(h => h.Use.Holder.Uid, StringComparer.Ordinal);
 
-    private ServiceVerdict VerdictOn(ServiceSighting seen, ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> held) =>
+    private ClaimVerdict VerdictOn(ClaimSighting seen, ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> held) =>
         new(seen, _addresses.State, held[seen.Ref.Uid].Select(h => h.Address));
 }

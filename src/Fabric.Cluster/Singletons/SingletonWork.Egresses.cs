@@ -18,13 +18,13 @@ internal sealed partial class SingletonWork
     private NodeName? PlaceOf(IpAddress address) => _places.State.Places.GetValueOrDefault(address)?.Node;
 
     /// <summary>An EgressAddress may have an address of each family that pods have, unless it names the ones that it wants.</summary>
-    private ServiceSighting WithFamilies(ServiceSighting seen) => seen.Egress is null ? seen : seen with
+    private ClaimSighting WithFamilies(ClaimSighting seen) => seen.Egress is null ? seen : seen with
     {
         Families = seen.Wished.IsEmpty ? [.. _settings.ClusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. seen.Wished.Select(w => w.IsV6)],
     };
 
     /// <param name="refusals">Receives what was refused, by the object's uid.</param>
-    private async Task<TimeSpan?> KeepEgressesAsync(ImmutableArray<ServiceSighting> objects, Dictionary<string, string> refusals,
+    private async Task<TimeSpan?> KeepEgressesAsync(ImmutableArray<ClaimSighting> objects, Dictionary<string, string> refusals,
         ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
     {
         var asking = objects.Where(o => o.Egress is not null).ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);

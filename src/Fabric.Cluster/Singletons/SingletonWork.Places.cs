@@ -17,9 +17,9 @@ internal sealed partial class SingletonWork
 
     private readonly ClusterEntity<AddressPlaces.State> _places;
 
-    /// <param name="services">Null while they can't be read: then each address stays among the nodes that it had.</param>
+    /// <param name="claims">Null while they can't be read: then each address stays among the nodes that it had.</param>
     private async Task<TimeSpan?> PlaceAddressesAsync(
-        ImmutableArray<ServiceSighting>? services, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
+        ImmutableArray<ClaimSighting>? claims, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
     {
         // Clusters without address pools have no such stream.
         if (_addresses.State.Held.IsEmpty && _places.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
@@ -29,7 +29,7 @@ internal sealed partial class SingletonWork
             return unread;
         _silent.Look(_membership.State);
         var (away, next) = _silent.After(AgentAwayFor);
-        var sync = new AddressPlaces.Command.Sync(Wanted(services), NodesThatMay([.. away.Select(a => a.Node.Node)]));
+        var sync = new AddressPlaces.Command.Sync(Wanted(claims), NodesThatMay([.. away.Select(a => a.Node.Node)]));
         while (s_places.Decide(_places.State, sync, _time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
         {
             if (Unless(await _places.AskAsync(sync, cancellationToken), faults) is { } retry)
@@ -38,9 +38,9 @@ internal sealed partial class SingletonWork
         return next;
     }
 
-    private ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Wanted(ImmutableArray<ServiceSighting>? services)
+    private ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Wanted(ImmutableArray<ClaimSighting>? claims)
     {
-        var among = services?.Where(s => s.Places is not null).ToDictionary(s => s.Ref.Uid, s => s.Places!, StringComparer.Ordinal);
+        var among = claims?.Where(s => s.Places is not null).ToDictionary(s => s.Ref.Uid, s => s.Places!, StringComparer.Ordinal);
         return _addresses.State.Held.ToImmutableSortedDictionary(h => h.Key, h => among is null
             ? _places.State.Places.GetValueOrDefault(h.Key)?.Among
             : h.Value.Select(u => among.GetValueOrDefault(u.Holder.Uid)?.Of(h.Key.IsV6)).OfType<ImmutableArray<NodeName>>()

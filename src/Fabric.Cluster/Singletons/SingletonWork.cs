@@ -151,7 +151,7 @@ internal sealed partial class SingletonWork
             retry = Sooner(retry, await SyncNetworksAsync(faults, cancellationToken));
             AnswerNetworkObjects();
             retry = Sooner(retry, await KeepAddressesAsync(faults, cancellationToken));
-            retry = Sooner(retry, await PlaceAddressesAsync(AddressObjects?.Look()?.Services, faults, cancellationToken));
+            retry = Sooner(retry, await PlaceAddressesAsync(AddressObjects?.Look()?.Claims, faults, cancellationToken));
             AnswerAddressObjects();
             await DeleteLeasesAsync(faults, cancellationToken);
             retry = Sooner(retry, await FinalizeUpgradeAsync(faults, cancellationToken));

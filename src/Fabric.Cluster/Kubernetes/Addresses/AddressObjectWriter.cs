@@ -35,12 +35,11 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     private sealed record Trouble(string Text, long Since, bool IsSaid);
 
     /// <returns>The time until something is left to write; null if only a new answer leads to the next write.</returns>
-    /// <param name="services">Of the EgressAddresses too.</param>
     public async Task<TimeSpan?> WriteAsync(IEnumerable<AddressPoolObject> pools, IEnumerable<EgressAddressObject> egresses,
-        ImmutableArray<ServiceSighting> services, AddressAnswers answers, CancellationToken cancellationToken)
+        ImmutableArray<ClaimSighting> claims, AddressAnswers answers, CancellationToken cancellationToken)
     {
-        Forget(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. services.Select(s => s.Ref.Uid)]);
-        Forget(_troubles, [.. services.Select(s => s.Ref.Uid)]);
+        Forget(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. claims.Select(s => s.Ref.Uid)]);
+        Forget(_troubles, [.. claims.Select(s => s.Ref.Uid)]);
         TimeSpan? next = null;
         string? fault = null;
         try
@@ -57,15 +56,15 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
                     await TryAsync(egress.Metadata.Uid!, egress.Metadata.ResourceVersion!, status, status, patch => api.PatchAsync(
                         EgressAddressObject.Resource, null, egress.Metadata.Name!, patch, "status", cancellationToken));
             }
-            foreach (var service in services)
+            foreach (var claim in claims)
             {
-                if (answers.Services.GetValueOrDefault(service.Ref.Uid) is not { } answer)
+                if (answers.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } answer)
                     continue;
-                if (service.Egress is null && answer.Addresses is { } addresses && !addresses.SequenceEqual(service.Shown))
-                    await TryAsync(service.Ref.Uid, service.Ref.ResourceVersion, string.Join(',', addresses),
-                        AddressStatus.Of(service.Ref.ResourceVersion, addresses), patch =>
-                        api.PatchAsync(ServiceObject.Resource, service.Ref.Namespace, service.Ref.Name, patch, "status", cancellationToken));
-                next = Sooner(next, await SayAsync(service, answer.Trouble, cancellationToken));
+                if (claim.Egress is null && answer.Addresses is { } addresses && !addresses.SequenceEqual(claim.Shown))
+                    await TryAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, string.Join(',', addresses),
+                        AddressStatus.Of(claim.Ref.ResourceVersion, addresses), patch =>
+                        api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", cancellationToken));
+                next = Sooner(next, await SayAsync(claim, answer.Trouble, cancellationToken));
             }
             _retryAfter = MinRetryAfter;
         }
@@ -111,9 +110,9 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     }
 
     /// <summary>Says by an Event why an object lacks an address, once it has lacked it for a while.</summary>
-    private async Task<TimeSpan?> SayAsync(ServiceSighting service, string? text, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> SayAsync(ClaimSighting claim, string? text, CancellationToken cancellationToken)
     {
-        var uid = service.Ref.Uid;
+        var uid = claim.Ref.Uid;
         if (text is null)
         {
             _troubles.Remove(uid);
@@ -125,9 +124,9 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             return null;
         if (PendingFor - time.GetElapsedTime(trouble.Since) is var left && left > TimeSpan.Zero)
             return left;
-        var about = service.Egress is null
-            ? new InvolvedObject(ServiceObject.Resource.ApiVersion, service.Ref.Kind, service.Ref.Name, service.Ref.Namespace, uid)
-            : new InvolvedObject(EgressAddressObject.Resource.ApiVersion, service.Ref.Kind, service.Ref.Name, null, uid);
+        var about = claim.Egress is null
+            ? new InvolvedObject(ServiceObject.Resource.ApiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace, uid)
+            : new InvolvedObject(EgressAddressObject.Resource.ApiVersion, claim.Ref.Kind, claim.Ref.Name, null, uid);
         try
         {
             await FaultEvent.WriteAsync(api, node, about, Pending, text, time.GetUtcNow(), cancellationToken);
@@ -135,7 +134,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            report($"what {service.Holder} lacks could not be said on it: {e.Message}");
+            report($"what {claim.Holder} lacks could not be said on it: {e.Message}");
         }
         _troubles[uid] = trouble with { IsSaid = true };
         return null;

@@ -11,7 +11,7 @@ namespace Fabric.Cluster.Kubernetes;
 internal static partial class EgressAddressReader
 {
     /// <returns>The pools and families are not known here.</returns>
-    public static ServiceSighting Read(EgressAddressObject egress)
+    public static ClaimSighting Read(EgressAddressObject egress)
     {
         var (meta, spec) = (egress.Metadata, egress.Spec ?? new EgressAddressSpec());
         var (wished, pods, fault) = (ImmutableArray<IpAddress>.Empty, (string?)null, (string?)null);
@@ -24,7 +24,7 @@ internal static partial class EgressAddressReader
         {
             fault = e.Message;
         }
-        return new ServiceSighting(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!), [],
+        return new ClaimSighting(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!), [],
             [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], [])
         {
             IsFabrics = true,

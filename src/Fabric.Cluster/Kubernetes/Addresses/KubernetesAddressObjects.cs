@@ -113,7 +113,7 @@ public sealed class KubernetesAddressObjects : IAddressObjects
     }
 
     /// <summary>A Service of which something is to be known, with the labels that pools select by.</summary>
-    private sealed record Asking(ServiceSighting Sighting, ObjectMeta Metadata)
+    private sealed record Asking(ClaimSighting Sighting, ObjectMeta Metadata)
     {
         public static Asking? Of(ServiceObject service) => ServiceAskReader.Read(service) is { } sighting
             ? new Asking(sighting, new ObjectMeta(service.Metadata.Name, service.Metadata.Namespace, Labels: service.Metadata.Labels))

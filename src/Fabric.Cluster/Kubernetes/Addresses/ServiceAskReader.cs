@@ -20,14 +20,14 @@ internal static class ServiceAskReader
     private const string Balanced = "LoadBalancer";
 
     /// <returns>Null if the Service neither asks for an address nor shows one. The pools are not known here.</returns>
-    public static ServiceSighting? Read(ServiceObject service)
+    public static ClaimSighting? Read(ServiceObject service)
     {
         var (meta, spec, ingress) = (service.Metadata, service.Spec, service.Status?.LoadBalancer?.Ingress ?? []);
         var asks = spec?.Type == Balanced && spec.LoadBalancerClass is null or "" or Class;
         if (!asks && ingress.IsEmpty)
             return null;
         var addresses = ingress.Select(i => Parse(i.Ip)).ToList();
-        var sighting = new ServiceSighting(
+        var sighting = new ClaimSighting(
             new ObjectRef(ServiceObject.Resource.Kind, meta.Namespace!, meta.Name!, meta.Uid!, meta.ResourceVersion!),
             asks ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
             [.. addresses.OfType<IpAddress>()], [])
@@ -40,7 +40,7 @@ internal static class ServiceAskReader
         return asks ? Wish(sighting, meta, spec!) : sighting;
     }
 
-    private static ServiceSighting Wish(ServiceSighting sighting, ObjectMeta meta, ServiceSpec spec)
+    private static ClaimSighting Wish(ClaimSighting sighting, ObjectMeta meta, ServiceSpec spec)
     {
         var (field, text) = meta.Annotations?.GetValueOrDefault(Addresses) is { } annotation ? ($"the annotation {Addresses}", annotation)
             : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");

@@ -3,12 +3,12 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Decides what a Service is to have, and what its status should say.</summary>
+/// <summary>Decides what a Service or an EgressAddress is to have, and what its status should say.</summary>
 /// <remarks>
 /// The status tells whose a Service is that names no load balancer. If it has an address that is neither the Service's own nor of a pool for it, another
 /// load balancer has written it, and Fabric leaves the Service alone.
 /// </remarks>
-internal sealed class ServiceVerdict(ServiceSighting seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
+internal sealed class ClaimVerdict(ClaimSighting seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
 {
     private readonly ImmutableArray<IpAddress> _held = [.. held];
 
@@ -30,16 +30,16 @@ internal sealed class ServiceVerdict(ServiceSighting seen, ClusterAddresses.Stat
         isV6 => new ClusterAddresses.Command.Give(seen.Holder, isV6, seen.Pools, Of(seen.Wished, isV6), Of(seen.Shown, isV6), seen.Sharing));
 
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
-    public ServiceAnswer Answer(IReadOnlyCollection<string> refusals)
+    public ClaimAnswer Answer(IReadOnlyCollection<string> refusals)
     {
         if (IsLeftAlone)
-            return new ServiceAnswer(null, null);
+            return new ClaimAnswer(null, null);
         if (seen.Families.IsEmpty)
-            return new ServiceAnswer(seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
+            return new ClaimAnswer(seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
         // Where no pool exists, another load balancer may still come for it.
         var isNobodys = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
         var trouble = seen.Fault ?? (isNobodys || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()));
-        return new ServiceAnswer(isNobodys ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
+        return new ClaimAnswer(isNobodys ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
     }
 
     private static IpAddress? Of(ImmutableArray<IpAddress> addresses, bool isV6) =>
