@@ -76,11 +76,14 @@ internal sealed class AddressKeeper(NodeName self, IAddressPlaces places, IFloat
         {
             try
             {
-                return await floating.ReadAsync(cancellationToken);
+                var held = await floating.ReadAsync(cancellationToken);
+                Note(null);
+                return held;
             }
-            catch (KernelException e) when (e.IsTransient)
+            // Whatever the reason, pods are attached without this.
+            catch (KernelException e)
             {
-                log.Warn(e.Message);
+                Note(e);
                 await Task.Delay(RetryAfter, time, cancellationToken);
             }
         }
@@ -103,9 +106,15 @@ internal sealed class AddressKeeper(NodeName self, IAddressPlaces places, IFloat
         var left = fault?.IsTransient == true ? _held.Except(wanted).ToImmutableArray() : [];
         foreach (var address in _held.Except(wanted).Except(left))
             log.Info($"this node does not answer for {address} any more: {watch.Trouble ?? places.State?.Places.GetValueOrDefault(address)?.Reason ?? "nobody has it"}");
+        _held = [.. wanted, .. left];
+        Note(fault);
+        return fault is null;
+    }
+
+    private void Note(KernelException? fault)
+    {
         if (fault is not null && fault.Message != _fault)
             log.Warn(fault.Message);
-        (_held, _fault) = ([.. wanted, .. left], fault?.Message);
-        return fault is null;
+        _fault = fault?.Message;
     }
 }

@@ -39,6 +39,16 @@ public sealed class AddressKeeperTests
     });
 
     [Fact]
+    public void A_kernel_that_refuses_to_list_addresses_does_not_end_the_agent() => AddressWorld.Play("a b c", async world =>
+    {
+        world.Place(Address, AddressWorld.Self);
+        await world.PassAsync(30);
+        world.KernelFault = null;
+        await world.PassAsync(2);
+        Assert.Equal(IpAddress.Parse(Address), Assert.Single(world.Held));
+    }, new KernelException(RejectionCode.Kernel, "read floating addresses", "operation not permitted", isTransient: false));
+
+    [Fact]
     public void What_the_kernel_did_not_let_go_of_is_tried_again() => AddressWorld.Play("a b c", async world =>
     {
         world.Place(Address, AddressWorld.Self);

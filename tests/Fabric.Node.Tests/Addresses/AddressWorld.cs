@@ -66,9 +66,10 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
     public bool IsInterrupted => !HasStore;
 
     /// <param name="nodes">Those of the cluster, which may answer for addresses.</param>
-    public static void Play(string nodes, Func<AddressWorld, Task> act) => SimulatedLoop.Run(async time =>
+    /// <param name="kernelFault">What the kernel answers from the start.</param>
+    public static void Play(string nodes, Func<AddressWorld, Task> act, KernelException? kernelFault = null) => SimulatedLoop.Run(async time =>
     {
-        var world = new AddressWorld(time);
+        var world = new AddressWorld(time) { KernelFault = kernelFault };
         await world.StartAsync(nodes.Split(' '));
         await act(world);
         world._life.Cancel();
@@ -152,7 +153,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
         return Task.CompletedTask;
     }
 
-    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => Task.FromResult(Held);
+    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelFault is { } fault ? throw fault : Task.FromResult(Held);
 
     private async Task StartAsync(string[] nodes)
     {
