@@ -66,6 +66,9 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>Why the objects can't be followed at present, or null.</summary>
     public KubernetesException? Fault { get; private set; }
 
+    /// <summary>An agent may follow one kind twice: its own Node and all of them, for example.</summary>
+    private string Subject => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
+
     /// <summary>Follows the objects until cancelled.</summary>
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -173,7 +176,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         if (Fault is null)
             return;
         Fault = null;
-        report($"{kind}: the Kubernetes API answers again");
+        report($"{Subject}: the Kubernetes API answers again");
         Changed.Raise();
     }
 
@@ -183,7 +186,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         Fault = e;
         if (!isNews)
             return;
-        report($"{kind} can't be followed, what is known of them holds: {e.Message}");
+        report($"{Subject} can't be followed, what is known of them holds: {e.Message}");
         Changed.Raise();
     }
 
