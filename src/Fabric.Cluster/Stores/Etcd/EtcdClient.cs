@@ -70,7 +70,8 @@ internal sealed class EtcdClient : IDisposable
             await call.ResponseHeadersAsync.WaitAsync(limit);
             return new EtcdWatchCall(call, e => Failure(endpoint, e, departure, CancellationToken.None));
         }
-        catch (Exception e) when (e is RpcException or OperationCanceledException)
+        // gRPC's client wraps no failure of the connection while it writes to a stream.
+        catch (Exception e) when (e is RpcException or OperationCanceledException or IOException or HttpRequestException or ObjectDisposedException)
         {
             call.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
