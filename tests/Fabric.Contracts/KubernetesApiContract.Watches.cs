@@ -94,8 +94,15 @@ public abstract partial class KubernetesApiContract
         await CompactAsync();
         using var patience = new CancellationTokenSource(Patience);
         // 1 is older than the CRD itself: also a server whose cache outlives the storage's compaction knows nothing of it.
-        await using var watch = Watch(Here, "1", patience.Token);
-        await Fails(ApiFault.Expired, async () => await watch.MoveNextAsync());
+        ApiFault fault;
+        do
+        {
+            await using var watch = Watch(Here, "1", patience.Token);
+            fault = (await Assert.ThrowsAsync<KubernetesException>(async () => await watch.MoveNextAsync())).Fault;
+        }
+        // kube-apiserver 1.34 puts watches off while it fills its cache, and the client waits as long as it is told.
+        while (fault == ApiFault.TooManyRequests);
+        Assert.Equal(ApiFault.Expired, fault);
     }
 
     [SkippableFact]

@@ -9,7 +9,7 @@ namespace Fabric.Contracts;
 /// stand in for one are held to the same answers.
 /// </summary>
 /// <remarks>
-/// Each test has a namespace of its own, so that a server may serve many of them. Where kube-apiserver 1.26 answers otherwise than
+/// Each test has a namespace of its own, so that a server may serve many of them. Where kube-apiserver answers otherwise than
 /// its documentation says, the test says so.
 /// </remarks>
 public abstract partial class KubernetesApiContract : IAsyncLifetime
@@ -127,10 +127,11 @@ public abstract partial class KubernetesApiContract : IAsyncLifetime
     [SkippableFact]
     public async Task A_replacement_of_what_was_deleted_does_not_bring_it_back()
     {
-        // With a uid it is a conflict also while nothing is there.
         var widget = await Widget("a");
         await Api.DeleteAsync(WidgetObject.Resource, Namespace, "a", null, default);
-        await Fails(ApiFault.Conflict, () => Put(widget));
+        // With a uid, kube-apiserver 1.26 gives the first answer and 1.34 the second. Whoever replaces an object must expect both.
+        Assert.Contains((await Assert.ThrowsAsync<KubernetesException>(() => Put(widget))).Fault, new[] { ApiFault.Conflict, ApiFault.NotFound });
+        await Fails(ApiFault.NotFound, () => Get("a"));
         await Fails(ApiFault.NotFound, () => Put(widget with { Metadata = widget.Metadata with { Uid = null } }));
         var another = await Widget("a", 9);
         await Fails(ApiFault.Conflict, () => Put(widget));
