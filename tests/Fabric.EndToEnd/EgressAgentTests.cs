@@ -12,7 +12,7 @@ public sealed class GreEgressLab() : EgressLab("gre");
 /// <summary>Two nodes and a server beside them, which knows nothing of Fabric and tells whom it sees.</summary>
 public abstract class EgressLab : KubernetesLab
 {
-    internal const string Server4 = ServiceLab.Outside, Server6 = "fd00:90::c8";
+    internal const string Server4 = ServiceLab.Outside, Server6 = ServiceLab.OutsideV6;
 
     internal const int Port = 8080;
 
@@ -40,11 +40,7 @@ public abstract class EgressLab : KubernetesLab
     protected override async Task PrepareAsync()
     {
         await base.PrepareAsync();
-        ServiceLab.MakeOutside(Underlay);
-        Underlay.Namespace.Run("sh", "-ec", $"""
-            echo 0 > /proc/sys/net/ipv6/conf/{LabUnderlay.Device}/disable_ipv6
-            ip address replace {Server6}/64 dev {LabUnderlay.Device} nodad
-            """);
+        ServiceLab.MakeOutside(Underlay, ipv6: true);
         _outside = LabTraffic.Serve(Underlay.Namespace, Port, "outside");
     }
 

@@ -16,7 +16,7 @@ public sealed class IptablesLegacyServiceLab() : ServiceLab(KubeProxyMode.Iptabl
 public abstract class ServiceLab(KubeProxyMode mode) : EndToEndLab(2, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"))
 {
     /// <summary>A machine beside the nodes, no member of the cluster.</summary>
-    internal const string Outside = "10.90.0.200";
+    internal const string Outside = "10.90.0.200", OutsideV6 = "fd00:90::c8";
 
     /// <summary>Where the servers of pods listen.</summary>
     internal const int PodPort = 8080;
@@ -46,11 +46,17 @@ public abstract class ServiceLab(KubeProxyMode mode) : EndToEndLab(2, ("cluster-
 
     protected override string? Missing => base.Missing ?? LabKubeProxy.Missing(mode);
 
-    internal static void MakeOutside(LabUnderlay underlay)
+    internal static void MakeOutside(LabUnderlay underlay, bool ipv6 = false)
     {
         underlay.Namespace.Ip("address", "replace", Outside + "/24", "dev", LabUnderlay.Device);
         // Else its TCP leaves with unfinished checksums, which no userspace datapath completes.
         underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
+        if (!ipv6)
+            return;
+        underlay.Namespace.Run("sh", "-ec", $"""
+            echo 0 > /proc/sys/net/ipv6/conf/{LabUnderlay.Device}/disable_ipv6
+            ip address replace {OutsideV6}/64 dev {LabUnderlay.Device} nodad
+            """);
     }
 
     /// <summary>The address of a Service: of IPv4, or of IPv6 under the same number.</summary>
