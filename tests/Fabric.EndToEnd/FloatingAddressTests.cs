@@ -55,6 +55,7 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
             metadata: {name: shop, namespace: default}
             spec:
               type: LoadBalancer
+              clusterIP: 10.96.0.90
               clusterIPs: [10.96.0.90]
               ports: [{name: http, port: 80, nodePort: 30090, protocol: TCP}]
             ---

@@ -19,6 +19,7 @@ public sealed class HostServiceLab() : KubernetesLab(2, isStore: false,
         metadata: {name: web, namespace: default}
         spec:
           type: LoadBalancer
+          clusterIP: {{{Web}}}
           clusterIPs: [{{{Web}}}]
           externalIPs: [{{{External}}}]
           ports: [{name: http, port: 80, nodePort: {{{NodePort}}}, protocol: {{{protocol}}}}]

@@ -112,6 +112,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
             metadata: {name: web-{{{number}}}, namespace: default}
             spec:
               type: LoadBalancer
+              clusterIP: 10.96.1.{{{number}}}
               clusterIPs: [10.96.1.{{{number}}}]
               externalIPs: [192.0.2.{{{100 + number}}}]
               ports: [{name: http, port: 80, nodePort: {{{30100 + number}}}}]

@@ -1,11 +1,15 @@
+using System.Diagnostics;
 using System.Net;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
 /// <summary>k8s/fabric.yaml on a cluster with real kubelets.</summary>
+[Collection(KubeletLab.Users)]
 public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
 {
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);
+
     [SkippableFact]
     public Task Applied_as_documented_it_makes_nodes_ready_whose_pods_reach_each_other() => lab.TestAsync(async () =>
     {
@@ -37,7 +41,7 @@ public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
     });
 
     [SkippableFact]
-    public Task Kubectl_fabric_asks_the_agent_of_a_node() => lab.TestAsync(async () =>
+    public Task Kubectl_fabric_asks_the_agent_of_a_node_and_fetches_all_journals_for_the_page() => lab.TestAsync(async () =>
     {
         lab.Install();
         await lab.PodsAsync("web");
@@ -47,11 +51,27 @@ public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
             var plugin = Path.Combine(folder.FullName, "kubectl-fabric");
             File.CreateSymbolicLink(plugin, Shipped.Tool);
             var node = lab.Cluster.Kubectl("get", "nodes", "-o", "jsonpath={.items[1].metadata.name}");
-            var ports = LabCommand.Run(plugin, ["--node", node, "ports"], new Dictionary<string, string>
+            var environment = new Dictionary<string, string>
             {
                 ["KUBECONFIG"] = lab.Cluster.AdminKubeconfig,
-            });
-            Assert.Contains("default/web-", ports, StringComparison.Ordinal);
+                ["PATH"] = $"{LabKubernetes.Assets}:{Environment.GetEnvironmentVariable("PATH")}",
+                ["TMPDIR"] = folder.FullName,
+            };
+            Assert.Contains("default/web-", LabCommand.Run(plugin, ["--node", node, "ports"], environment), StringComparison.Ordinal);
+
+            using var page = Process.Start(
+                new ProcessStartInfo("env", [.. environment.Select(v => $"{v.Key}={v.Value}"), plugin, "ui"]) { RedirectStandardOutput = true })!;
+            try
+            {
+                Assert.StartsWith("http://127.0.0.1:", await page.StandardOutput.ReadLineAsync().WaitAsync(Long), StringComparison.Ordinal);
+                LabWait.Until(() => folder.GetFiles("journal.db", SearchOption.AllDirectories).Select(f => f.Directory!.Name).Distinct().Count() == 2,
+                    "the page has the journals of both nodes", Long);
+            }
+            finally
+            {
+                page.Kill(entireProcessTree: true);
+                await page.WaitForExitAsync();
+            }
         }
         finally
         {

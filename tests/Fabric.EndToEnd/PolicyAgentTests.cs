@@ -97,7 +97,7 @@ public sealed class PolicyLab() : KubernetesLab(2, isStore: false,
         apiVersion: v1
         kind: Service
         metadata: {name: outside, namespace: default}
-        spec: {clusterIPs: [10.96.0.77], ports: [{name: sql, port: 443}]}
+        spec: {clusterIP: 10.96.0.77, clusterIPs: [10.96.0.77], ports: [{name: sql, port: 443}]}
         ---
         apiVersion: discovery.k8s.io/v1
         kind: EndpointSlice
@@ -281,10 +281,10 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
 
         async Task<UserPod> AttachAsync(string app, string address)
         {
-            var pod = new UserPod(await lab.AttachAsync(lab.First, $"{app}-f", app), $"\"bridge\": \"{UserBridgeLab.Bridge}\"");
+            var pod = new UserPod(await lab.AttachAsync(lab.First, $"{app}-ovs", app), $"\"bridge\": \"{UserBridgeLab.Bridge}\"");
             await pod.AddAsync();
             pod.SetAddress($"{address}/24");
-            await lab.Api.PatchAsync(PodObject.Resource, "default", $"{app}-f", new ApiPatch.Merge(Encoding.UTF8.GetBytes(
+            await lab.Api.PatchAsync(PodObject.Resource, "default", $"{app}-ovs", new ApiPatch.Merge(Encoding.UTF8.GetBytes(
                 $$$"""
                 {"metadata": {"annotations": {"k8s.v1.cni.cncf.io/network-status":
                   "[{\"name\": \"default/mynet\", \"interface\": \"net1\", \"ips\": [\"{{{address}}}\"]}]"} } }

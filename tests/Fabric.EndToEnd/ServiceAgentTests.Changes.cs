@@ -36,7 +36,7 @@ public sealed partial class ServiceAgentTests
         using var server = LabTraffic.Serve(far.Namespace, ServiceAgentLab.PodPort, "far");
         lab.PutWeb(far);
         await BecomesAsync(client, [$"far {client.Address}"], "the Service is served");
-        var groups = node.Ovs.Ofctl("--no-names", "dump-groups", "br-fabric");
+        var groups = Groups();
         Assert.Contains(far.Address, groups, StringComparison.Ordinal);
         await FabricTool.UntilJournalledAsync(node, "default/web", far.Address);
 
@@ -48,7 +48,10 @@ public sealed partial class ServiceAgentTests
         node.Ovs.KillVswitchd();
         node.Ovs.StartVswitchd();
         await BecomesAsync(client, [$"far {client.Address}"], "the Service is served again");
-        Assert.Equal(groups, node.Ovs.Ofctl("--no-names", "dump-groups", "br-fabric"));
+        Assert.Equal(groups, Groups());
+
+        // Open vSwitch lists them in no order.
+        string Groups() => string.Join('\n', node.Ovs.Ofctl("--no-names", "dump-groups", "br-fabric").Split('\n').Order(StringComparer.Ordinal));
     });
 
     [SkippableFact]

@@ -19,7 +19,7 @@ public sealed class ServiceAgentLab() : KubernetesLab(2, isStore: false,
         apiVersion: v1
         kind: Service
         metadata: {name: web, namespace: default}
-        spec: {clusterIPs: [{{{Web}}}], ports: [{name: http, port: {{{port}}}, protocol: {{{protocol}}}}]}
+        spec: {clusterIP: {{{Web}}}, clusterIPs: [{{{Web}}}], ports: [{name: http, port: {{{port}}}, protocol: {{{protocol}}}}]}
         ---
         apiVersion: discovery.k8s.io/v1
         kind: EndpointSlice

@@ -48,10 +48,11 @@ public sealed class LabApi : IDisposable
     /// <param name="alsoAt">An address at which a <see cref="LabRelay"/> leads to it.</param>
     /// <param name="definitions">The folder of the kinds' definitions.</param>
     /// <param name="isSecure">Whether the server that stands in speaks TLS, as the real one does: kubectl sends no token without it.</param>
-    public static LabApi Start(string alsoAt, string definitions, bool isSecure = false)
+    /// <param name="serviceCidrs">The real one takes no other ClusterIPs.</param>
+    public static LabApi Start(string alsoAt, string definitions, bool isSecure = false, string? serviceCidrs = null)
     {
         if (LabKubernetes.Missing is null)
-            return new LabApi(LabKubernetes.Start(alsoAt), null, alsoAt, definitions);
+            return new LabApi(LabKubernetes.Start(alsoAt, serviceCidrs), null, alsoAt, definitions);
         var state = ApiState.Start(TimeProvider.System, () => Guid.NewGuid().ToString());
         var server = Wait(ApiServer.StartAsync(
             state, new ApiServerOptions(IsSecure: isSecure, NeedsCredentials: true, AlsoAt: IPAddress.Parse(alsoAt)), TimeProvider.System));
@@ -96,12 +97,22 @@ public sealed class LabApi : IDisposable
         _standIn?.State.CloseWatches();
     }
 
+    /// <summary>Makes or changes the objects of a manifest. New ones get the status that it names.</summary>
     public void Apply(string manifest)
     {
-        if (_real is not null)
-            _real.Apply(manifest);
-        else
+        if (_real is null)
+        {
             _standIn!.State.LoadText(manifest);
+            return;
+        }
+        // Both servers get the same objects. In YAML, kubectl would take a namespace named y for "true".
+        var objects = Manifest.Read(manifest).ToList();
+        _real.Apply(string.Join('\n', objects.Select(o => o.ToJsonString())));
+        foreach (var made in objects.Where(o => o["status"] is not null))
+        {
+            _real.Kubectl("patch", $"{made["kind"]}", Meta.Name(made), $"--namespace={Meta.Text(made, "namespace")}", "--subresource=status", "--type=merge",
+                $$"""--patch={"status": {{made["status"]!.ToJsonString()}}}""");
+        }
     }
 
     /// <summary>The server ends and is there again a while later, with all that it had stored and nothing of its past.</summary>

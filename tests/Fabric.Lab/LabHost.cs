@@ -36,6 +36,8 @@ public sealed class LabHost(string folder, params IReadOnlyList<(string Source, 
         shift
         pivot_root . old
         umount --lazy /old
+        # As systemd does; else no container can follow the mounts of its node. Nothing reaches the machine, whose mounts were left above.
+        mount --make-rshared /
         exec "$@"
         """;
 

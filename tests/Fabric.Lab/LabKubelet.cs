@@ -9,6 +9,16 @@ public sealed class LabKubelet : IDisposable
     /// <summary>Where the host has the binaries of KUBEBUILDER_ASSETS.</summary>
     private const string Programs = "/opt/kubernetes";
 
+    /// <summary>A kubelet changes these settings, which no namespace separates from the machine's. It gets copies of them.</summary>
+    private const string Script = """
+        exec >>/var/log/kubelet.log 2>&1 </dev/null
+        for setting in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oops kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
+          cat "/proc/sys/$setting" >"/run/${setting##*/}"
+          mount --bind "/run/${setting##*/}" "/proc/sys/$setting"
+        done
+        exec "$@"
+        """;
+
     private readonly Process _process;
     private readonly IDisposable _cleanup;
 
@@ -42,7 +52,7 @@ public sealed class LabKubelet : IDisposable
         File.Copy(cluster.KubeconfigFor($"system:node:{node.Name}", "system:nodes"), Path.Combine(folder, "kubeconfig"));
         string[] command =
         [
-            .. runtime.Enter, "sh", "-c", "exec \"$@\" >>/var/log/kubelet.log 2>&1 </dev/null", "sh",
+            .. runtime.Enter, "sh", "-ec", Script, "sh",
             $"{Programs}/kubelet", "--config=/var/lib/kubelet/config.yaml", "--kubeconfig=/var/lib/kubelet/kubeconfig",
             $"--container-runtime-endpoint=unix://{runtime.Socket}", $"--hostname-override={node.Name}", $"--node-ip={node.Address}",
         ];

@@ -7,21 +7,22 @@ public sealed partial class LabKubernetes
     /// <summary>That of the Service <c>kubernetes</c>, at which pods ask for the API.</summary>
     public const string ServiceAddress = "10.96.0.1";
 
-    private static readonly string[] NodePrograms = ["kubelet", "kube-controller-manager", "kube-scheduler"];
-
     private readonly bool _hasControllers;
     private Process? _controllers;
     private Process? _scheduler;
 
     /// <summary>The reason to skip a test that needs kubelets too, or null.</summary>
-    public static string? MissingForNodes => Missing
-        ?? (NodePrograms.FirstOrDefault(p => !File.Exists(Path.Combine(Assets, p))) is { } absent ? $"KUBEBUILDER_ASSETS={Assets} lacks {absent}" : null);
+    public static string? MissingForNodes => MissingWith("kubelet", "kube-controller-manager", "kube-scheduler");
+
+    /// <summary>The reason to skip a test that needs these programs too, or null.</summary>
+    public static string? MissingWith(params string[] programs) => Missing
+        ?? (programs.FirstOrDefault(p => !File.Exists(Path.Combine(Assets, p))) is { } absent ? $"KUBEBUILDER_ASSETS={Assets} lacks {absent}" : null);
 
     /// <summary>A whole control plane, for nodes with kubelets (<see cref="LabKubelet"/>): it gives them pod CIDRs, and them pods.</summary>
     /// <param name="at">An address at which a <see cref="LabRelay"/> leads to the API server.</param>
     public static LabKubernetes StartForNodes(string at, string clusterCidr)
     {
-        var made = Start(at, hasControllers: true);
+        var made = Start(at, serviceCidrs: null, hasControllers: true);
         made._controllers = made.Launch("kube-controller-manager",
         [
             Path.Combine(Assets, "kube-controller-manager"), $"--kubeconfig={made.KubeconfigFor("system:kube-controller-manager", isLocal: true)}",

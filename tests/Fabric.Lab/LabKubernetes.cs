@@ -17,13 +17,15 @@ public sealed partial class LabKubernetes : IDisposable
 
     private readonly LabAuthority _authority;
     private readonly IDisposable _cleanup;
+    private readonly string _serviceCidrs;
     private readonly int _etcdPort;
     private readonly int _etcdPeerPort;
     private Process? _etcd;
     private Process? _server;
 
-    private LabKubernetes(string? alsoAt, bool hasControllers)
+    private LabKubernetes(string? alsoAt, string? serviceCidrs, bool hasControllers)
     {
+        _serviceCidrs = serviceCidrs ?? "10.96.0.0/16";
         _hasControllers = hasControllers;
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"));
         Directory.CreateDirectory(Folder);
@@ -70,15 +72,17 @@ public sealed partial class LabKubernetes : IDisposable
 
     private string ServiceAccountKey => Path.Combine(Folder, "service-account.key");
 
-    internal static string Assets => Environment.GetEnvironmentVariable("KUBEBUILDER_ASSETS")!;
+    /// <summary>The folder with Kubernetes' programs.</summary>
+    public static string Assets => Environment.GetEnvironmentVariable("KUBEBUILDER_ASSETS")!;
 
     /// <summary>Starts it on loopback at ports that are free; it is ready when this returns.</summary>
     /// <param name="alsoAt">An address at which a <see cref="LabRelay"/> leads to it.</param>
-    public static LabKubernetes Start(string? alsoAt = null) => Start(alsoAt, hasControllers: false);
+    /// <param name="serviceCidrs">As the agents' <c>--service-cidr</c>.</param>
+    public static LabKubernetes Start(string? alsoAt = null, string? serviceCidrs = null) => Start(alsoAt, serviceCidrs, hasControllers: false);
 
-    private static LabKubernetes Start(string? alsoAt, bool hasControllers)
+    private static LabKubernetes Start(string? alsoAt, string? serviceCidrs, bool hasControllers)
     {
-        var made = new LabKubernetes(alsoAt, hasControllers);
+        var made = new LabKubernetes(alsoAt, serviceCidrs, hasControllers);
         try
         {
             made._etcd = made.LaunchEtcd();
@@ -177,7 +181,7 @@ public sealed partial class LabKubernetes : IDisposable
         "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1",
         string.Create(CultureInfo.InvariantCulture, $"--secure-port={Port}"),
         $"--tls-cert-file={Path.Combine(Folder, "server.pem")}", $"--tls-private-key-file={Path.Combine(Folder, "server.key")}",
-        $"--client-ca-file={CaFile}", $"--token-auth-file={Path.Combine(Folder, "tokens.csv")}", "--service-cluster-ip-range=10.96.0.0/16",
+        $"--client-ca-file={CaFile}", $"--token-auth-file={Path.Combine(Folder, "tokens.csv")}", $"--service-cluster-ip-range={_serviceCidrs}",
         "--service-account-issuer=https://kubernetes.default.svc", $"--service-account-key-file={ServiceAccountKey}",
         $"--service-account-signing-key-file={ServiceAccountKey}",
         // Without controllers no namespace has a service account, and no kubelet is there to be kept in bounds.

@@ -15,6 +15,7 @@ public sealed class LabUnderlay : IDisposable
     private readonly byte[] _network;
     private readonly bool _ipv6;
     private int _nodes;
+    private bool _hasOutside;
 
     private LabUnderlay(LabNamespace network, byte[] prefix, bool ipv6)
     {
@@ -60,6 +61,7 @@ public sealed class LabUnderlay : IDisposable
     public void ConnectOutside(string address)
     {
         Namespace.Ip("link", "add", OutsidePort, "type", "veth", "peer", "name", Outside, "netns", $"{Environment.ProcessId}");
+        _hasOutside = true;
         Namespace.Ip("link", "set", OutsidePort, "master", Bridge, "up");
         LabCommand.Run("ip", "address", "add", $"{address}/24", "dev", Outside);
         LabCommand.Run("ip", "link", "set", Outside, "up");
@@ -68,7 +70,14 @@ public sealed class LabUnderlay : IDisposable
     }
 
     /// <summary>Deletes the wire, with the way to it from outside. The nodes stay.</summary>
-    public void Dispose() => Namespace.Dispose();
+    public void Dispose()
+    {
+        // The kernel ends a namespace some time after its last socket, and the next lab needs the name and the route.
+        if (_hasOutside)
+            LabCommand.Run("ip", "link", "delete", Outside);
+        _hasOutside = false;
+        Namespace.Dispose();
+    }
 
     internal int NextIndex() => Interlocked.Increment(ref _nodes);
 

@@ -11,7 +11,10 @@ namespace Fabric.EndToEnd;
 /// </summary>
 public class KubeletLab : IAsyncLifetime
 {
-    private const string ServerAddress = "10.90.0.210";
+    /// <summary>Its classes run one after the other: the machine has one way to a lab's nodes.</summary>
+    public const string Users = "kubelets";
+
+    internal const string ServerAddress = "10.90.0.210";
 
     // From there the API server asks the kubelets.
     private const string OutsideAddress = "10.90.0.211";
@@ -23,11 +26,14 @@ public class KubeletLab : IAsyncLifetime
     private readonly List<IDisposable> _made = [];
     private readonly List<LabKubelet> _kubelets = [];
     private LabKubernetes? _cluster;
+    private LabUnderlay? _underlay;
     private LabRelay? _relay;
 
     public IReadOnlyList<LabKubelet> Kubelets => _kubelets;
 
     public LabKubernetes Cluster => _cluster!;
+
+    public LabUnderlay Underlay => _underlay!;
 
     /// <summary>The reason to skip its tests, or null.</summary>
     protected virtual string? Missing => LabRequirements.Missing ?? LabKubernetes.MissingForNodes ?? LabContainerd.Missing
@@ -37,7 +43,7 @@ public class KubeletLab : IAsyncLifetime
     {
         if (Missing is not null)
             return Task.CompletedTask;
-        var underlay = Keep(LabUnderlay.Create());
+        var underlay = _underlay = Keep(LabUnderlay.Create());
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
         // The userspace datapath passes frames on as they are, and nobody has computed a checksum for those from here.
         underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
@@ -122,6 +128,10 @@ public class KubeletLab : IAsyncLifetime
 
     protected virtual ILabNode NewNode(LabUnderlay underlay) => LabNode.Create(underlay);
 
+    /// <summary>Lets the node reach the API by its Service.</summary>
+    protected virtual void StartProxy(ILabNode node) => Keep(new LabKubeProxy(node, KubeProxyMode.Nftables)).Program(
+        [new KubeProxyService("default/kubernetes:https", LabKubernetes.ServiceAddress, 443, new KubeProxyEndpoint(ServerAddress, Cluster.Port, "outside"))]);
+
     /// <summary>Gives a node the images that its pods need.</summary>
     protected virtual void Load(LabContainerd runtime) => runtime.Import(Shipped.AgentImage, Manifest.Read().Image);
 
@@ -142,8 +152,7 @@ public class KubeletLab : IAsyncLifetime
     {
         // The route for service addresses, until kube-proxy's rules give them a destination.
         node.Namespace.Ip("route", "replace", "default", "via", ServerAddress);
-        Keep(new LabKubeProxy(node, KubeProxyMode.Nftables)).Program(
-            [new KubeProxyService("default/kubernetes:https", LabKubernetes.ServiceAddress, 443, new KubeProxyEndpoint(ServerAddress, Cluster.Port, "outside"))]);
+        StartProxy(node);
         var kubelet = Keep(LabKubelet.Start(node, Cluster));
         Load(kubelet.Runtime);
         _kubelets.Add(kubelet);

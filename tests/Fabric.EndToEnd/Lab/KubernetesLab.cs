@@ -16,6 +16,7 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
 
     protected const string ServerAddress = "10.90.0.210";
 
+    private readonly string? _serviceCidrs = options.FirstOrDefault(o => o.Name == "service-cidr").Value;
     private LabApi? _server;
     private LabRelay? _relay;
 
@@ -64,7 +65,7 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
 
     protected override void StartStore(LabUnderlay underlay)
     {
-        _server = LabApi.Start(ServerAddress, Path.Combine(AppContext.BaseDirectory, "crds"));
+        _server = LabApi.Start(ServerAddress, Path.Combine(AppContext.BaseDirectory, "crds"), serviceCidrs: _serviceCidrs);
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
         // The userspace datapath passes frames on as they are, and nobody has computed a checksum for those from here.
         underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");

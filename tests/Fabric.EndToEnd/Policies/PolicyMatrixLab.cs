@@ -15,7 +15,9 @@ public sealed class PolicyMatrixLab() : KubernetesLab(3, isStore: false, ("clust
     private const string ClusterKind = """
         apiVersion: apiextensions.k8s.io/v1
         kind: CustomResourceDefinition
-        metadata: { name: clusternetworkpolicies.policy.networking.k8s.io }
+        metadata:
+          name: clusternetworkpolicies.policy.networking.k8s.io
+          annotations: { api-approved.kubernetes.io: "unapproved, for tests" }
         spec:
           group: policy.networking.k8s.io
           scope: Cluster
@@ -82,6 +84,10 @@ public sealed class PolicyMatrixLab() : KubernetesLab(3, isStore: false, ("clust
                 image: none
                 ports:
                 - { name: web, containerPort: {{web}} }
+              # The API server applies no container that has a port twice.
+              - name: other
+                image: none
+                ports:
                 - { name: serve-81-tcp, containerPort: 81, protocol: TCP }
                 - { name: serve-80-udp, containerPort: 80, protocol: UDP }
             """));
