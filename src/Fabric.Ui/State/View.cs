@@ -6,10 +6,12 @@ namespace Fabric.Ui.State;
 /// <summary>A component that shows something of the page's moment: it loads anew when moment, selection or journals change.</summary>
 /// <remarks>
 /// Override <see cref="LoadAsync"/>. Only the newest call counts: an older one is cancelled, so that a drag of the ribbon doesn't wait for moments that
-/// it has left. What LoadAsync throws for a user to read is in <see cref="Fault"/>.
+/// it has left. Calls take turns, so one that notices this late can't overwrite a newer answer; but <see cref="State"/> may change at each await.
+/// What LoadAsync throws for a user to read is in <see cref="Fault"/>.
 /// </remarks>
 public abstract class View : ComponentBase, IDisposable
 {
+    private readonly SemaphoreSlim _turn = new(1);
     private CancellationTokenSource? _loading;
 
     [Inject]
@@ -54,8 +56,10 @@ public abstract class View : ComponentBase, IDisposable
         _loading?.Cancel();
         using var loading = _loading = new CancellationTokenSource();
         IsLoading = true;
+        await _turn.WaitAsync();
         try
         {
+            loading.Token.ThrowIfCancellationRequested();
             await LoadAsync(loading.Token);
             Fault = null;
         }
@@ -71,6 +75,7 @@ public abstract class View : ComponentBase, IDisposable
         {
             if (ReferenceEquals(_loading, loading))
                 (_loading, IsLoading) = (null, false);
+            _turn.Release();
         }
         StateHasChanged();
     }
