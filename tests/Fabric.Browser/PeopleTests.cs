@@ -47,9 +47,13 @@ public sealed partial class PeopleTests(MadeUpPage made)
             await page.GetByRole(AriaRole.Button, new() { Name = "Go to the marked event before" }).ClickAsync();
             await Expect(page).ToHaveURLAsync(Moment);
             await page.GetByRole(AriaRole.Link, new() { Name = "Pods", Exact = true }).ClickAsync();
+            // The map has a link of the pod's name too.
+            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Pods", Exact = true, Level = 1 })).ToBeFocusedAsync();
             await page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Link, new() { Name = MadeUpJournals.Client }).First.ClickAsync();
             var seen = page.GetByRole(AriaRole.Main);
             await Expect(seen.GetByRole(AriaRole.Heading, new() { Name = MadeUpJournals.Client })).ToBeVisibleAsync();
+            await Expect(seen.GetByRole(AriaRole.Heading, new() { Name = "Attaching and detaching" })).ToBeVisibleAsync();
+            await Expect(seen.GetByText("Reading …")).ToBeHiddenAsync();
             var snapshot = await seen.AriaSnapshotAsync();
 
             using var other = await UiCommand.StartAsync(made.Made.Journals);

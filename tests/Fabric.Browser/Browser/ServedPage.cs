@@ -26,6 +26,8 @@ public sealed class ServedPage : IAsyncDisposable
     {
         var window = await Window.OpenAsync(_chromium, look, new Uri(_command.Link, "/").ToString(), _cookies);
         await window.Page.GotoAsync("/");
+        // A view begins at its heading, and would take the focus from whoever has begun to use it before.
+        await Expect(window.Page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToBeFocusedAsync();
         return window;
     }
 

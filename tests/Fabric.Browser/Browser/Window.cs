@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Fabric.Lab;
 using Microsoft.Playwright;
 
@@ -9,21 +10,21 @@ public sealed class Window : IAsyncDisposable
     private const int MostErrors = 10;
 
     private readonly IBrowserContext _context;
-    private readonly List<string> _requests = [];
-    private readonly List<string> _errors = [];
+    private readonly ConcurrentQueue<string> _requests = [];
+    private readonly ConcurrentQueue<string> _errors = [];
 
     private Window(IBrowserContext context, IPage page)
     {
         (_context, Page) = (context, page);
-        context.Request += (_, request) => _requests.Add(request.Url);
-        page.WebSocket += (_, socket) => _requests.Add(socket.Url);
+        context.Request += (_, request) => _requests.Enqueue(request.Url);
+        page.WebSocket += (_, socket) => _requests.Enqueue(socket.Url);
         page.Console += (_, message) =>
         {
             if (message.Type == "error")
-                _errors.Add(message.Text);
+                _errors.Enqueue(message.Text);
         };
-        page.PageError += (_, error) => _errors.Add(error);
-        page.Dialog += (_, dialog) => _errors.Add($"a dialog said {dialog.Message}");
+        page.PageError += (_, error) => _errors.Enqueue(error);
+        page.Dialog += (_, dialog) => _errors.Enqueue($"a dialog said {dialog.Message}");
     }
 
     public static string Pictures { get; } = Path.Combine(LabCheckout.Root, "TestResults", "pictures");

@@ -29,10 +29,13 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
     {
         var page = Compare();
 
-        var first = page.Find(".flips li");
-        Assert.Contains("NetworkPolicy default/db changed", first.TextContent, StringComparison.Ordinal);
-        Assert.Contains("ports tcp/5432 → tcp/5433", first.TextContent, StringComparison.Ordinal);
-        Assert.Equal(["The cluster and its policies", "Pods that came, went or changed"], page.FindAll("h2").Select(h => h.TextContent));
+        page.WaitForAssertion(() =>
+        {
+            var first = page.Find(".flips li");
+            Assert.Contains("NetworkPolicy default/db changed", first.TextContent, StringComparison.Ordinal);
+            Assert.Contains("ports tcp/5432 → tcp/5433", first.TextContent, StringComparison.Ordinal);
+            Assert.Equal(["The cluster and its policies", "Pods that came, went or changed"], page.FindAll("h2").Select(h => h.TextContent));
+        });
     }
 
     [Fact]
@@ -42,20 +45,26 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
 
         await page.ActAsync("input[type=search]", e => e.Input("default/other"));
 
-        page.WaitForAssertion(() => Assert.All(page.FindAll(".flips > li"), li => Assert.Contains("default/other", li.TextContent, StringComparison.Ordinal)));
-        Assert.NotEmpty(page.FindAll(".flips > li"));
+        page.WaitForAssertion(() =>
+        {
+            Assert.All(page.FindAll(".flips > li"), li => Assert.Contains("default/other", li.TextContent, StringComparison.Ordinal));
+            Assert.NotEmpty(page.FindAll(".flips > li"));
+        });
     }
 
     [Fact]
-    public void A_cause_leads_to_its_event_with_what_led_to_it_and_what_it_changed()
+    public async Task A_cause_leads_to_its_event_with_what_led_to_it_and_what_it_changed()
     {
-        var link = new Uri(new Uri("http://localhost"), Compare().Find(".flips h3 a").GetAttribute("href"));
-        Services.GetRequiredService<Microsoft.AspNetCore.Components.NavigationManager>().NavigateTo(link.PathAndQuery);
+        var navigation = Services.GetRequiredService<Microsoft.AspNetCore.Components.NavigationManager>();
+        await Compare().ActAsync(".flips h3 a", link => navigation.NavigateTo(link.GetAttribute("href")!));
 
         var page = Render<EventPage>();
 
-        page.WaitForAssertion(() => Assert.Contains("ports tcp/5432 → tcp/5433", page.Markup, StringComparison.Ordinal));
-        Assert.Contains("NetworkPolicy default/db changed", page.Find("h2").TextContent, StringComparison.Ordinal);
+        page.WaitForAssertion(() =>
+        {
+            Assert.Contains("ports tcp/5432 → tcp/5433", page.Markup, StringComparison.Ordinal);
+            Assert.Contains("NetworkPolicy default/db changed", page.Find("h2").TextContent, StringComparison.Ordinal);
+        });
     }
 
     [Theory]
@@ -74,8 +83,6 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
     private IRenderedComponent<ChangesPage> Compare()
     {
         State.Set(("since", Fabric.Messages.Rfc3339TimeConverter.Text(_story.Whole)));
-        var page = Render<ChangesPage>();
-        page.WaitForAssertion(() => Assert.NotEmpty(page.FindAll(".flips li")));
-        return page;
+        return Render<ChangesPage>();
     }
 }

@@ -40,9 +40,12 @@ public sealed class NetworkMapTests : BunitContext, IAsyncLifetime
 
         var map = Render<NetworkMap>();
 
-        map.WaitForAssertion(() => Assert.Contains("10.244.1.3", map.Find("aside dl").TextContent, StringComparison.Ordinal));
-        Assert.Equal("true", map.Find(".pod").GetAttribute("aria-current"));
-        Assert.DoesNotContain("on=", map.Find(".pod").GetAttribute("href"), StringComparison.Ordinal);
+        map.WaitForAssertion(() =>
+        {
+            Assert.Contains("10.244.1.3", map.Find("aside dl").TextContent, StringComparison.Ordinal);
+            Assert.Equal("true", map.Find(".pod").GetAttribute("aria-current"));
+            Assert.DoesNotContain("on=", map.Find(".pod").GetAttribute("href"), StringComparison.Ordinal);
+        });
     }
 
     private static string[] PodsOn(IRenderedComponent<NetworkMap> map) => [.. map.FindAll(".pod text").Select(t => t.TextContent)];

@@ -73,9 +73,12 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
 
         var page = Drop(Policy);
 
-        page.WaitForAssertion(() => Assert.Contains("✗ 1 would be cut", page.Markup, StringComparison.Ordinal));
-        Assert.Contains("→ add the client there", page.Find(".remedy").TextContent, StringComparison.Ordinal);
-        Assert.Equal(["pod default/web", "10.244.2.12", "tcp/5432", "now"], page.FindAll("tbody td").Take(4).Select(td => td.TextContent.Trim()));
+        page.WaitForAssertion(() =>
+        {
+            Assert.Contains("✗ 1 would be cut", page.Markup, StringComparison.Ordinal);
+            Assert.Contains("→ add the client there", page.Find(".remedy").TextContent, StringComparison.Ordinal);
+            Assert.Equal(["pod default/web", "10.244.2.12", "tcp/5432", "now"], page.FindAll("tbody td").Take(4).Select(td => td.TextContent.Trim()));
+        });
     }
 
     private IRenderedComponent<PolicyTrial> Drop(string text)

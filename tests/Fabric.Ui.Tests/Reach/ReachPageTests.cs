@@ -29,15 +29,18 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     {
         var page = Ask("5432");
 
-        page.WaitForAssertion(() => Assert.NotEmpty(page.FindAll(".flips li")));
-        Assert.Equal(
-            [
-                "✗ No – dropped on node-b: no rule of NetworkPolicy default/db allows it",
-                "NetworkPolicy default/db changed", "→ add tcp/5432 to the ports of NetworkPolicy default/db, ingress[0]",
-            ],
-            [Text(page.Find(".verdict h2")), Text(Fact(page, "Because")).Split(':')[0], Text(Fact(page, "What to do"))]);
-        Assert.Contains("✗ fails", page.Find(".flips li").TextContent, StringComparison.Ordinal);
-        Assert.Equal("/policies", new Uri(new Uri("http://page"), page.Find(".verdict h2 a").GetAttribute("href")).AbsolutePath);
+        page.WaitForAssertion(() =>
+        {
+            Assert.NotEmpty(page.FindAll(".flips li"));
+            Assert.Equal(
+                [
+                    "✗ No – dropped on node-b: no rule of NetworkPolicy default/db allows it",
+                    "NetworkPolicy default/db changed", "→ add tcp/5432 to the ports of NetworkPolicy default/db, ingress[0]",
+                ],
+                [Text(page.Find(".verdict h2")), Text(Fact(page, "Because")).Split(':')[0], Text(Fact(page, "What to do"))]);
+            Assert.Contains("✗ fails", page.Find(".flips li").TextContent, StringComparison.Ordinal);
+            Assert.Equal("/policies", new Uri(new Uri("http://page"), page.Find(".verdict h2 a").GetAttribute("href")).AbsolutePath);
+        });
     }
 
     [Fact]

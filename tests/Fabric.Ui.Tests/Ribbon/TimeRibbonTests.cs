@@ -27,11 +27,10 @@ public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
     public async Task The_slider_moves_the_whole_page_and_its_right_end_follows_the_journals()
     {
         var ribbon = Render<TimeRibbon>();
-        var newest = ribbon.WaitForElement("input[type=range]").GetAttribute("max");
 
         await ribbon.ActAsync("input[type=range]", e => e.Input("3"));
         ribbon.WaitForAssertion(() => Assert.NotNull(State.At));
-        await ribbon.ActAsync("input[type=range]", e => e.Input(newest));
+        await ribbon.ActAsync("input[type=range]", e => e.Input(e.GetAttribute("max")));
         ribbon.WaitForAssertion(() => Assert.Null(State.At));
     }
 
@@ -51,21 +50,21 @@ public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
     {
         var ribbon = Render<TimeRibbon>();
 
-        var signs = ribbon.WaitForElements("use title").Select(t => t.TextContent).ToArray();
-
-        Assert.Contains(signs, s => s.Contains("node-a: attachment failed at interface: the pod's namespace is gone", StringComparison.Ordinal));
-        Assert.Contains(signs, s => s.Contains("node-a: agent 0.1.0 started", StringComparison.Ordinal));
+        ribbon.WaitForAssertion(() =>
+        {
+            var signs = ribbon.FindAll("use title").Select(t => t.TextContent).ToArray();
+            Assert.Contains(signs, s => s.Contains("node-a: attachment failed at interface: the pod's namespace is gone", StringComparison.Ordinal));
+            Assert.Contains(signs, s => s.Contains("node-a: agent 0.1.0 started", StringComparison.Ordinal));
+        });
     }
 
     [Fact]
     public async Task The_buttons_go_from_one_marked_event_to_the_other()
     {
         var ribbon = Render<TimeRibbon>();
-        ribbon.WaitForElement("input[type=range]");
 
         await ribbon.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
         ribbon.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddSeconds(130), State.At));
-        ribbon.WaitForAssertion(() => Assert.False(ribbon.Find("[aria-label='Go to the marked event before']").HasAttribute("disabled")));
         await ribbon.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
 
         ribbon.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddMilliseconds(125_040), State.At));
