@@ -203,8 +203,7 @@ public abstract partial class HostContract
         await bench.TellStateAsync(s_a, new TallyCommand.SetTimer("cancelled", TimeSpan.FromMilliseconds(5)));
         await bench.TellStateAsync(s_a, new TallyCommand.SetTimer("replaced", TimeSpan.FromMilliseconds(2)));
         await bench.TellStateAsync(s_a, new TallyCommand.CancelTimer("cancelled"));
-        await bench.TellStateAsync(s_a, new TallyCommand.SetTimer("replaced", TimeSpan.FromMilliseconds(40)));
-        var before = (await bench.StateOfAsync(s_a)).Heard.Length;
+        var before = (await bench.TellStateAsync(s_a, new TallyCommand.SetTimer("replaced", TimeSpan.FromMilliseconds(40)))).Heard.Length;
         await bench.TellStateAsync(s_a, new TallyCommand.SetTimer("last", TimeSpan.FromMilliseconds(80)));
         await WaitForHeardAsync(bench, s_a, "timer last");
         await bench.EventuallyAsync(

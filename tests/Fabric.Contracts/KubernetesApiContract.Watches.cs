@@ -131,24 +131,15 @@ public abstract partial class KubernetesApiContract
         Assert.True(long.Parse(version) >= long.Parse(map.Metadata.ResourceVersion!));
     }
 
+    /// <summary>Without bookmarks, which come when the server likes.</summary>
     private IAsyncEnumerator<WatchEvent<WidgetObject>> Watch(ObjectQuery query, string from, CancellationToken cancellationToken) =>
-        Api.WatchAsync(WidgetObject.Resource, query, from, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        Api.WatchAsync(WidgetObject.Resource, query, from, cancellationToken).Where(e => e is not WatchEvent<WidgetObject>.Bookmark)
+            .GetAsyncEnumerator(cancellationToken);
 
-    private static async Task<string> Next(IAsyncEnumerator<WatchEvent<WidgetObject>> watch)
+    private static async Task<string> Next(IAsyncEnumerator<WatchEvent<WidgetObject>> watch) => (await watch.MoveNextAsync() ? watch.Current : null) switch
     {
-        while (await watch.MoveNextAsync())
-        {
-            switch (watch.Current)
-            {
-                case WatchEvent<WidgetObject>.Put put:
-                    return $"{(put.IsNew ? "new" : "changed")} {put.Object.Metadata.Name} {put.Object.Spec!.Size}";
-                case WatchEvent<WidgetObject>.Deleted gone:
-                    return $"deleted {gone.Object.Metadata.Name} {gone.Object.Spec!.Size}";
-                default:
-                    // Bookmarks come when the server likes.
-                    continue;
-            }
-        }
-        return "the watch ended";
-    }
+        WatchEvent<WidgetObject>.Put put => $"{(put.IsNew ? "new" : "changed")} {put.Object.Metadata.Name} {put.Object.Spec!.Size}",
+        WatchEvent<WidgetObject>.Deleted gone => $"deleted {gone.Object.Metadata.Name} {gone.Object.Spec!.Size}",
+        _ => "the watch ended",
+    };
 }

@@ -26,6 +26,7 @@ internal sealed class FakeOvsdbServer : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly Func<JsonElement, string?> _answer;
     private readonly Channel<JsonElement> _received = Channel.CreateUnbounded<JsonElement>();
+    private readonly TaskCompletionSource _schemaAsked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _serving;
     private Socket? _client;
 
@@ -45,6 +46,8 @@ internal sealed class FakeOvsdbServer : IAsyncDisposable
 
     /// <summary>Everything the client sent, in order, but get_schema.</summary>
     internal ChannelReader<JsonElement> Received => _received.Reader;
+
+    internal Task SchemaAsked => _schemaAsked.Task;
 
     /// <summary>Answers are sent in pieces of this many bytes.</summary>
     internal int PieceBytes { get; init; } = int.MaxValue;
@@ -108,7 +111,9 @@ internal sealed class FakeOvsdbServer : IAsyncDisposable
     private async Task AnswerAsync(JsonElement request)
     {
         var asked = request.TryGetProperty("method", out var method) ? method.GetString() : null;
-        if (asked is not "get_schema")
+        if (asked is "get_schema")
+            _schemaAsked.TrySetResult();
+        else
             _received.Writer.TryWrite(request);
         if (asked is null || request.GetProperty("id").ValueKind is JsonValueKind.Null)
             return;

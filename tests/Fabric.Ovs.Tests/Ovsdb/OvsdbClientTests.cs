@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.Lab;
 using Fabric.Ovs.Ovsdb;
+using Fabric.Ovs.Tests.OpenFlow;
 
 namespace Fabric.Ovs.Tests.Ovsdb;
 
@@ -56,8 +58,10 @@ public sealed class OvsdbClientTests : IDisposable
     public async Task Connecting_to_a_silent_server_times_out_and_to_none_says_not_connected()
     {
         await using var server = new FakeOvsdbServer(_ => null) { SchemaAnswer = null };
-        var silent = await Assert.ThrowsAsync<OvsdbException>(
-            () => ConnectAsync(server, Quick with { ConnectTimeout = TimeSpan.FromMilliseconds(50) }));
+        var time = new ManualTime();
+        var connecting = ConnectAsync(server, time: time);
+        await server.SchemaAsked.WaitAsync(Deadline);
+        var silent = await FailureAsync(connecting, time, Quick.ConnectTimeout);
         Assert.Equal(OvsdbErrorCode.RequestTimedOut, silent.Code);
 
         var absent = await Assert.ThrowsAsync<OvsdbException>(() => OvsdbClient.ConnectAsync(
@@ -148,11 +152,12 @@ public sealed class OvsdbClientTests : IDisposable
     public async Task A_probe_without_an_answer_ends_the_connection()
     {
         await using var server = new FakeOvsdbServer(_ => null);
-        await using var client = await ConnectAsync(
-            server, Quick with { ProbeInterval = TimeSpan.FromMilliseconds(20) });
+        var time = new ManualTime();
+        await using var client = await ConnectAsync(server, Quick with { RequestTimeout = Timeout.InfiniteTimeSpan }, time);
         var request = client.TransactAsync(OvsdbTransaction.Empty, Deadline);
+        await server.Received.ReadAsync(Deadline);
 
-        var failure = await Assert.ThrowsAsync<OvsdbException>(() => request);
+        var failure = await FailureAsync(request, time, Quick.ProbeInterval);
 
         Assert.Equal(OvsdbErrorCode.ConnectionLost, failure.Code);
     }
@@ -317,8 +322,19 @@ public sealed class OvsdbClientTests : IDisposable
 
     private static string Format(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private Task<OvsdbClient> ConnectAsync(FakeOvsdbServer server, OvsdbClientOptions? options = null) =>
-        OvsdbClient.ConnectAsync(server.Endpoint, "Test", TimeProvider.System, options ?? Quick, Deadline);
+    private Task<OvsdbClient> ConnectAsync(FakeOvsdbServer server, OvsdbClientOptions? options = null, TimeProvider? time = null) =>
+        OvsdbClient.ConnectAsync(server.Endpoint, "Test", time ?? TimeProvider.System, options ?? Quick, Deadline);
+
+    /// <summary>Lets time pass until a call has failed. The client sets its timers on other threads, so one step may be too early.</summary>
+    private static async Task<OvsdbException> FailureAsync(Task call, ManualTime time, TimeSpan step)
+    {
+        await LabWait.UntilAsync(() =>
+        {
+            time.Advance(step);
+            return Task.FromResult(call.IsCompleted);
+        }, "the call ends");
+        return await Assert.ThrowsAsync<OvsdbException>(() => call);
+    }
 
     /// <summary>Runs everything posted to it on the thread that called <see cref="Run"/>.</summary>
     private sealed class OneThread : SynchronizationContext

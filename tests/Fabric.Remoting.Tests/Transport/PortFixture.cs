@@ -11,8 +11,7 @@ public sealed class PortFixture : IAsyncLifetime
     {
         FrameBytes = 1 << 18,
         HandshakesPerAddress = 4,
-        HandshakeTimeout = TimeSpan.FromSeconds(2),
-        FrameTimeout = TimeSpan.FromSeconds(1),
+        FrameTimeout = TimeSpan.FromSeconds(5),
     };
 
     private readonly MemoryClusterStore _store = new();

@@ -189,7 +189,8 @@ public sealed class EtcdAccessTests
         {
             using var etcd = LabEtcd.Start(1, new LabEtcdOptions
             {
-                Arguments = ["--auth-token", $"jwt,pub-key={folder}/public.pem,priv-key={folder}/private.pem,sign-method=RS256,ttl=1s"],
+                // A token ends at a whole second, and a new one must outlive the attempt that fetched it.
+                Arguments = ["--auth-token", $"jwt,pub-key={folder}/public.pem,priv-key={folder}/private.pem,sign-method=RS256,ttl=3s"],
             });
             AddUsers(etcd, "fab");
             etcd.Ctl("auth", "enable");
