@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Messages;
 using Fabric.Simulation;
 
 namespace Fabric.Bench;
@@ -17,10 +18,34 @@ internal static class AddressesBenchmark
     public static Task RunAsync(Results results)
     {
         foreach (var services in new[] { 1_000, 10_000 })
+            Choose(results, services);
+        foreach (var services in new[] { 1_000, 10_000 })
             Give(results, services);
         foreach (var addresses in new[] { 1_000, 10_000 })
             Move(results, addresses);
         return Task.CompletedTask;
+    }
+
+    /// <summary>The entity alone, in the cases where the lowest free address is not the answer.</summary>
+    private static void Choose(Results results, int services)
+    {
+        var (entity, first) = (new ClusterAddresses(), IpAddress.Parse("198.18.0.0"));
+        var empty = After(entity.Initial, [new ClusterAddresses.Command.SetPool("public", [new AddressRange(first, first.Plus((UInt128)(services - 1)))])]);
+        var full = After(empty, Asking("web"));
+        var resting = After(full, full.Held.Select(h => new ClusterAddresses.Command.Return(h.Value[0].Holder, h.Key, "it is gone")));
+        Measure("are made anew", resting, Asking("web").Reverse());
+        Measure("take addresses that rest", resting, Asking("api"));
+        Measure("share in pairs", empty, Asking("dns").Select((give, i) => give with { Sharing = new AddressSharing($"key-{i / 2}", [$"TCP/{i}"]) }));
+        Measure("find the pool full", full, Asking("api"));
+
+        IEnumerable<ClusterAddresses.Command.Give> Asking(string name) => Enumerable.Range(0, services)
+            .Select(i => new ClusterAddresses.Command.Give(new AddressHolder("Service", "shop", $"{name}-{i}", $"uid-{name}-{i}"), false, ["public"]));
+
+        ClusterAddresses.State After(ClusterAddresses.State from, IEnumerable<ICommand> commands) => commands.Aggregate(from, (state, command) =>
+            entity.Decide(state, command, DateTimeOffset.UnixEpoch) is Decision.Accepted accepted ? accepted.Events.Aggregate(state, entity.Evolve) : state);
+
+        void Measure(string what, ClusterAddresses.State from, IEnumerable<ICommand> commands) =>
+            Add(results, $"{services:n0} Services {what}: processor time to decide", "ms", Spend(() => After(from, commands)).TotalMilliseconds);
     }
 
     private static void Give(Results results, int services)

@@ -39,19 +39,19 @@ public sealed partial class ClusterAddresses
 
     private static IpAddress? Choose(State state, Command.Give give)
     {
-        if (give.Sharing is not null && Find(state.Held.Where(h => IsOpen(state, h.Key, give)).Select(h => h.Key)) is { } shared)
+        if (give.Sharing is { } sharing && Find(state.Index.Shared[sharing.Key].Where(a => IsOpen(state, a, give))) is { } shared)
             return shared;
         if (give.Known is { } known && PoolOf(state, give, known) is not null && IsOpen(state, known, give))
             return known;
         // Somebody who deletes an object and makes it anew wants its address back.
-        if (Find(state.Resting.Where(r => r.Value.Holder with { Uid = "" } == give.Holder with { Uid = "" }).Select(r => r.Key)) is { } former)
+        if (Find(state.Index.FormerOf(give.Holder)) is { } former)
             return former;
         foreach (var range in RangesFor(state, give))
         {
             if (state.Index.LowestFree(range) is { } free)
                 return free;
         }
-        return Find(state.Resting.OrderBy(r => r.Value.Since).Select(r => r.Key));
+        return state.Index.Count(RangesFor(state, give)).Resting == 0 ? null : Find(state.Index.ByAge.Select(r => r.Address));
 
         IpAddress? Find(IEnumerable<IpAddress> addresses) =>
             addresses.Where(a => a.IsV6 == give.IsV6 && PoolOf(state, give, a) is not null).Select(a => (IpAddress?)a).FirstOrDefault();

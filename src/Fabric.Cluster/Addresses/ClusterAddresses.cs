@@ -78,11 +78,9 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
         /// <summary>How many of a pool's addresses are held, rest, and can be given now.</summary>
         public (int Used, int Resting, long Free) Count(ImmutableArray<AddressRange> ranges)
         {
-            var (used, resting) = (Held.Keys.Count(IsIn), Resting.Keys.Count(IsIn));
+            var (used, resting) = Index.Count(ranges);
             var all = ranges.Aggregate(UInt128.Zero, (sum, r) => sum > UInt128.MaxValue - r.Size ? UInt128.MaxValue : sum + r.Size);
             return (used, resting, (long)UInt128.Min(long.MaxValue, all - (UInt128)(used + resting)));
-
-            bool IsIn(IpAddress address) => ranges.Any(r => r.Contains(address));
         }
     }
 
@@ -119,17 +117,13 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
     {
         ClusterAddressEvent.AddressPoolSet x => state with { Pools = state.Pools.SetItem(x.Pool, x.Ranges) },
         ClusterAddressEvent.AddressPoolRemoved x => state with { Pools = state.Pools.Remove(x.Pool) },
-        ClusterAddressEvent.AddressGiven x => state with
+        ClusterAddressEvent.AddressGiven x => AddressIndex.Follow(state, state with
         {
             Held = state.Held.SetItem(x.Address, [.. OthersAt(state, x.Address, x.Holder.Uid), new Use(x.Pool, x.Holder, x.At, x.Sharing)]),
             Resting = state.Resting.Remove(x.Address),
-            Index = state.Index.Give(x.Address, x.Holder),
-        },
-        ClusterAddressEvent.AddressReturned x => Returned(state, x),
-        ClusterAddressEvent.AddressesRested x => state with
-        {
-            Resting = state.Resting.RemoveRange(x.Addresses), Index = state.Index.Free(x.Addresses.Where(a => !state.Held.ContainsKey(a))),
-        },
+        }, [x.Address]),
+        ClusterAddressEvent.AddressReturned x => AddressIndex.Follow(state, Returned(state, x), [x.Address]),
+        ClusterAddressEvent.AddressesRested x => AddressIndex.Follow(state, state with { Resting = state.Resting.RemoveRange(x.Addresses) }, x.Addresses),
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -139,14 +133,11 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
 
     private static State Returned(State state, ClusterAddressEvent.AddressReturned e)
     {
-        var (left, index) = (OthersAt(state, e.Address, e.Holder.Uid).ToImmutableArray(), state.Index.Return(e.Address, e.Holder));
+        var left = OthersAt(state, e.Address, e.Holder.Uid).ToImmutableArray();
         if (!left.IsEmpty)
-            return state with { Held = state.Held.SetItem(e.Address, left), Index = index };
+            return state with { Held = state.Held.SetItem(e.Address, left) };
         var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
-        return state with
-        {
-            Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressRest(pool, e.Holder, e.At)), Index = index,
-        };
+        return state with { Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressRest(pool, e.Holder, e.At)) };
     }
 
     private static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>

@@ -136,7 +136,7 @@ public sealed class ClusterAddressesTests
             for (var step = 0; step < 100; step++)
             {
                 var command = Any(draw);
-                var said = Do(command);
+                var said = Do(command, TimeSpan.FromSeconds(step));
                 Check($"seed {seed}, step {step}: {command}: {said}");
                 if (Entity.Decide(_state, command, At) is Decision.Accepted again && said != "" && !said.Contains("can't share it any more", StringComparison.Ordinal))
                     Assert.True(again.Events.IsEmpty, $"seed {seed}, step {step}: {command} is not done after: {said}");
@@ -189,6 +189,14 @@ public sealed class ClusterAddressesTests
             var free = Enumerable.Range(first, last - first + 1).Select(i => (IpAddress?)At(i))
                 .FirstOrDefault(a => !_state.Held.ContainsKey(a!.Value) && !_state.Resting.ContainsKey(a.Value));
             Assert.True(_state.Index.LowestFree(range) == free && stored.Index.LowestFree(range) == free, when);
+            var counted = (_state.Held.Keys.Count(range.Contains), _state.Resting.Keys.Count(range.Contains));
+            Assert.True(_state.Index.Count([range]) == counted && stored.Index.Count([range]) == counted, when);
+        }
+        foreach (var index in new[] { _state.Index, stored.Index })
+        {
+            Assert.True(index.ByAge.SequenceEqual(_state.Resting.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
+            Assert.True(index.FormerOf(Holder("s0", "another")).SequenceEqual(_state.Resting.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
+            Assert.True(index.Shared["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
         }
 
         static IpAddress At(int host) => IpAddress.Parse("192.0.2.0").Plus((UInt128)host);
@@ -203,9 +211,9 @@ public sealed class ClusterAddressesTests
 
     private string Return(string name, string address) => Do(new Command.Return(Holder(name), IpAddress.Parse(address), "it is gone"));
 
-    private string Do(Command command)
+    private string Do(Command command, TimeSpan later = default)
     {
-        switch (Entity.Decide(_state, command, At))
+        switch (Entity.Decide(_state, command, At + later))
         {
             case Decision.Accepted accepted:
                 _state = accepted.Events.Aggregate(_state, Entity.Evolve);
