@@ -29,6 +29,10 @@ public static class GatewayShape
         return cidr.IsV6 ? (Address[])[identity, gateway] : [gateway, identity];
     });
 
+    /// <summary>What else the host routes to the bridge where that serves Services for everybody.</summary>
+    public static ImmutableArray<Cidr> ServiceDestinations(ImmutableArray<Cidr> serviceCidrs) =>
+        [.. serviceCidrs, ServicePortal.Link(false), ServicePortal.Link(true)];
+
     /// <summary>The routes to all pods, with the host identity as source address.</summary>
     public static IEnumerable<(Cidr Destination, IpAddress NextHop, IpAddress Source)> Routes(
         ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs) =>

@@ -114,6 +114,39 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
     });
 
     [SkippableFact]
+    public Task Verify_finds_a_Service_that_somebody_has_led_elsewhere() => lab.TestAsync(async () =>
+    {
+        var node = lab.First;
+        using var far = await lab.Second.AddPodAsync();
+        lab.PutWeb("TCP", "externalTrafficPolicy: Local", far);
+        await FabricTool.UntilJournalledAsync(node, "default/web", far.Address);
+        await AgreesAsync();
+
+        node.Agent!.Kill();
+        try
+        {
+            var group = node.Ovs.Ofctl("-O", "OpenFlow15", "dump-groups", EndToEndNode.BridgeName).Split('\n', StringSplitOptions.TrimEntries)
+                .Single(g => g.Contains($"{far.Address}:{HostServiceLab.PodPort}", StringComparison.Ordinal));
+            node.Ovs.Ofctl("-O", "OpenFlow15", "mod-group", EndToEndNode.BridgeName, group.Replace(far.Address, "192.0.2.99", StringComparison.Ordinal));
+            node.Namespace.Ip("route", "delete", "10.96.0.0/12");
+
+            var found = (await FabricTool.RunAsync(node, "verify", "-o", "json")).MustEndWith(1).Json["differences"]!.AsArray();
+
+            var changed = Assert.Single(found, d => $"{d!["what"]}: {d["subject"]}" == "group changed: Service default/web:http")!;
+            Assert.Contains("192.0.2.99", $"{changed["found"]}", StringComparison.Ordinal);
+            Assert.Equal("services-changed/1", $"{changed["because"]!["manifest"]}");
+            Assert.Single(found, d => $"{d!["what"]}: {d["wanted"]}".StartsWith("route missing: 10.96.0.0/12", StringComparison.Ordinal));
+        }
+        finally
+        {
+            await node.StartAsync();
+        }
+        await AgreesAsync();
+
+        Task AgreesAsync() => LabWait.UntilAsync(async () => (await FabricTool.RunAsync(node, "verify")).ExitCode == 0, "all is as it should be", Long);
+    });
+
+    [SkippableFact]
     public Task While_Open_vSwitch_and_the_agent_restart_nobody_is_led_to_a_wrong_server() => lab.TestAsync(async () =>
     {
         var node = lab.First;

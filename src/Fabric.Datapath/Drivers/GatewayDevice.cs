@@ -47,7 +47,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         ReturnRoutes(link, changes);
         AddressFamily[] families = [.. request.PodCidrs.Select(c => c.Network.NetFamily).Distinct()];
         var there = families.SelectMany(f => host.ListRoutes(f)).ToArray();
-        ImmutableArray<Cidr> services = request.ServiceMappings is null ? [] : [.. request.ServiceCidrs, ServicePortal.Link(false), ServicePortal.Link(true)];
+        var services = request.ServiceMappings is null ? [] : GatewayShape.ServiceDestinations(request.ServiceCidrs);
         var plan = GatewayPlan.Of(request.PodCidrs, request.ClusterCidrs, link.Index, there, services);
         Addresses(request, plan, link, changes);
         if (!link.IsUp)

@@ -14,7 +14,7 @@ public sealed record Difference(string What, string Subject, string? Wanted, str
     public string? Remedy { get; init; }
 }
 
-/// <summary>How to find an event: as a stream's last one of a kind, or as the one that carried a text.</summary>
+/// <summary>How to find an event: as a stream's last one of a kind, as the one that carried a text, or as the last that changed a Service's port.</summary>
 public abstract record Because
 {
     private Because()
@@ -24,4 +24,7 @@ public abstract record Because
     public sealed record Event(PersistenceId Stream, string Name) : Because;
 
     public sealed record Text(long Id) : Because;
+
+    /// <remarks>It is in the journal of Services.</remarks>
+    public sealed record Frontend(uint Id) : Because;
 }

@@ -9,7 +9,7 @@ public static class KernelComparison
 {
     public static IEnumerable<Difference> Of(NodeState state, LiveKernel live) =>
         [.. state.Ports.Where(p => p.Value.Stage == PortStage.Ready).SelectMany(p => OfPod(p.Key, p.Value, live)),
-            .. state.Bridge.Configured is { } bridge ? OfGateway(bridge, live.Gateway) : []];
+            .. state.Bridge.Configured is { } bridge ? OfGateway(bridge, state.Services.Scope, live.Gateway) : []];
 
     private static IEnumerable<Difference> OfPod(AttachmentId attachment, PortState port, LiveKernel live)
     {
@@ -51,7 +51,7 @@ public static class KernelComparison
         }
     }
 
-    private static IEnumerable<Difference> OfGateway(BridgeEvent.BridgeConfigured bridge, LiveGateway? live)
+    private static IEnumerable<Difference> OfGateway(BridgeEvent.BridgeConfigured bridge, ServiceScope scope, LiveGateway? live)
     {
         var because = new Because.Event(Bridge.Id(bridge.Bridge), "bridge-configured");
         var name = bridge.Gateway.Value;
@@ -70,7 +70,8 @@ public static class KernelComparison
             yield return Other("wrong MAC", $"{bridge.GatewayMac}", $"{live.Mac}");
         foreach (var missing in GatewayShape.Addresses(bridge.PodCidrs).Where(a => !live.Addresses.Contains(a.Value)))
             yield return Other("gateway address missing", missing.Value.ToString(), Words(live.Addresses));
-        foreach (var (destination, nextHop, source) in GatewayShape.Routes(bridge.PodCidrs, bridge.ClusterCidrs))
+        var services = scope == ServiceScope.All ? GatewayShape.ServiceDestinations(bridge.ServiceCidrs ?? []) : [];
+        foreach (var (destination, nextHop, source) in GatewayShape.Routes(bridge.PodCidrs, [.. bridge.ClusterCidrs, .. services]))
         {
             var there = live.Routes.Where(r => r.Destination == destination).ToArray();
             if (!there.Contains((destination, nextHop, source)))

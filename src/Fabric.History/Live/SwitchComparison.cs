@@ -8,12 +8,12 @@ using OfPort = Fabric.Messages.OfPort;
 
 namespace Fabric.History;
 
-/// <summary>A node's state against its bridge: flows as they were programmed, ports as they were asked for.</summary>
+/// <summary>A node's state against its bridge: flows as they were programmed, groups and ports as they were asked for.</summary>
 public static class SwitchComparison
 {
     /// <param name="texts">The texts of the state's flows.</param>
     public static IEnumerable<Difference> Of(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
-        state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(live), .. Ports(state, bridge, live.Rows)] : [];
+        state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state.Services, live), .. Ports(state, bridge, live.Rows)] : [];
 
     private static IEnumerable<Difference> Flows(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live)
     {
@@ -34,9 +34,24 @@ public static class SwitchComparison
             yield return new Difference("foreign flow", $"table {flow.Table}", null, flow.ToString(), null);
     }
 
-    /// <summary>What is in the groups of Services follows from a journal of their own.</summary>
-    private static IEnumerable<Difference> Groups(LiveSwitch live) => live.Groups.Where(group => !ServiceGroups.IsOne(group))
-        .Select(group => new Difference("foreign group", $"group {group.Id}", null, group.ToString(), null));
+    private static IEnumerable<Difference> Groups(ServiceState services, LiveSwitch live)
+    {
+        var there = live.Groups.ToDictionary(group => group.Id);
+        var isServed = services.Scope != ServiceScope.Off;
+        foreach (var frontend in isServed ? services.Frontends : [])
+        {
+            foreach (var group in FrontendGroups.For(frontend, services.Scope))
+            {
+                if (there.Remove(group.Id, out var found) && found.Equals(group))
+                    continue;
+                yield return new Difference(found is null ? "group missing" : "group changed", $"Service {frontend}", group.ToString(), found?.ToString(),
+                    new Because.Frontend(frontend.Id));
+            }
+        }
+        // A copy of a journal may lack that of Services.
+        foreach (var group in there.Values.Where(group => isServed || !ServiceGroups.IsOne(group)))
+            yield return new Difference("foreign group", $"group {group.Id}", null, group.ToString(), null);
+    }
 
     private static IEnumerable<Difference> Ports(NodeState state, BridgeEvent.BridgeConfigured bridge, OpenVSwitchView rows)
     {

@@ -10,46 +10,60 @@ namespace Fabric.History;
 public sealed class Verifier(string journal, string database, string runDirectory, TimeProvider time)
 {
     /// <summary>
-    /// A change during the comparison looks like a difference. So differences are compared again while the journal grows, up to this often.
+    /// A change during the comparison looks like a difference. So differences are compared again while the journal grows, up to this often, and only those
+    /// count that stay.
     /// </summary>
     private const int MostLooks = 3;
+
+    /// <summary>Services are recorded up to a second after the bridge has them.</summary>
+    private static readonly TimeSpan ServicesRecorded = TimeSpan.FromSeconds(2);
 
     /// <exception cref="HistoryException">The journal knows no bridge, or Open vSwitch or the kernel does not answer.</exception>
     public async Task<Verification> VerifyAsync(CancellationToken cancellationToken)
     {
-        var found = await LookAsync(cancellationToken);
+        var (found, hasServices) = await LookAsync(cancellationToken);
+        if (hasServices && !found.Differences.IsEmpty)
+            await Task.Delay(ServicesRecorded, time, cancellationToken);
         for (var looks = 1; looks < MostLooks && !found.Differences.IsEmpty; looks++)
         {
-            var again = await LookAsync(cancellationToken);
-            if (again.Ordering == found.Ordering)
+            var (ordering, seen) = (found.Ordering, found.Differences.Select(d => d with { Because = null }).ToHashSet());
+            var (again, _) = await LookAsync(cancellationToken);
+            found = again with { Differences = [.. again.Differences.Where(d => seen.Contains(d with { Because = null }))] };
+            if (found.Ordering == ordering)
                 break;
-            found = again;
         }
         return found;
     }
 
-    private async Task<Verification> LookAsync(CancellationToken cancellationToken)
+    private async Task<(Verification Found, bool HasServices)> LookAsync(CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var past = await history.StateAsync((EventBound?)null, cancellationToken);
-        if (past.StoppedAt is { } stop)
+        await using var services = await ServiceHistory.OpenAsync(history.Path, cancellationToken);
+        var served = services is null ? null : await ServiceHistory.AtAsync(services, null, cancellationToken);
+        if ((past.StoppedAt ?? served?.StoppedAt) is { } stop)
             throw new HistoryException($"{stop}: verify with the version that wrote it, or a newer one");
-        if (past.State.Bridge.Configured is not { } bridge)
+        var state = past.State with { Services = served?.State ?? ServiceState.Empty };
+        if (state.Bridge.Configured is not { } bridge)
             throw new HistoryException($"the journal at {history.Path} knows no bridge yet: there is nothing to compare");
         var ovs = await LiveSwitch.ReadAsync(bridge.Bridge, database, runDirectory, time, cancellationToken);
-        var kernel = KernelReader.Read(past.State);
-        var texts = await history.Journal.ReadTextsAsync([.. past.State.Flows.Programmed], cancellationToken);
+        var kernel = KernelReader.Read(state);
+        var texts = await history.Journal.ReadTextsAsync([.. state.Flows.Programmed], cancellationToken);
+        Difference[] all = [.. SwitchComparison.Of(state, texts, ovs), .. UserBridgeComparison.Of(state, ovs.Rows), .. KernelComparison.Of(state, kernel)];
+        var changes = served is null ? [] : await ServiceHistory.LastChangesAsync(
+            services!, served.Ordering, [.. all.Select(d => d.Because).OfType<Because.Frontend>().Select(f => f.Id)], cancellationToken);
         var differences = ImmutableArray.CreateBuilder<DifferenceEntry>();
-        foreach (var d in SwitchComparison.Of(past.State, texts, ovs).Concat(UserBridgeComparison.Of(past.State, ovs.Rows))
-                     .Concat(KernelComparison.Of(past.State, kernel)))
+        foreach (var d in all)
         {
-            var because = d.Because is null ? null : await history.FindAsync(d.Because, cancellationToken);
+            var (because, catalog) = d.Because is Because.Frontend frontend
+                ? (changes.GetValueOrDefault(frontend.Id), ServiceEvents.Catalog)
+                : (d.Because is null ? null : await history.FindAsync(d.Because, cancellationToken), NodeHistory.Catalog);
             differences.Add(new DifferenceEntry(d.What, d.Subject, d.Wanted, d.Found,
-                because is null ? null : EventEntries.Of(because.Envelope, NodeHistory.Catalog, withPayload: false)) { Remedy = d.Remedy });
+                because is null ? null : EventEntries.Of(because.Envelope, catalog, withPayload: false)) { Remedy = d.Remedy });
         }
-        var ready = past.State.Ports.Values.Count(p => p.Stage == PortStage.Ready);
-        return new Verification(
-            time.GetUtcNow(), history.Path, past.State.Ordering, bridge.Bridge, past.State.Flows.Programmed.Count, ready,
+        var ready = state.Ports.Values.Count(p => p.Stage == PortStage.Ready);
+        var found = new Verification(time.GetUtcNow(), history.Path, state.Ordering, bridge.Bridge, state.Flows.Programmed.Count, ready,
             ready - kernel.Pods.Count, differences.ToImmutable());
+        return (found, state.Services.Scope != ServiceScope.Off);
     }
 }

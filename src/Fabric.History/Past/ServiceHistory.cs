@@ -76,6 +76,24 @@ public static class ServiceHistory
         await UpToAsync(services, time < services.Horizon.FirstTime ? services.Horizon.FirstOrdering - 1
             : (await services.MomentAsync(time is null ? null : new EventBound(null, time), cancellationToken)).Ordering, cancellationToken);
 
+    /// <summary>For each of some frontends, the last event up to an ordering that changed it, if the journal still has it.</summary>
+    internal static async Task<Dictionary<uint, RecordedEvent>> LastChangesAsync(
+        NodeHistory services, long through, HashSet<uint> frontends, CancellationToken cancellationToken)
+    {
+        var found = new Dictionary<uint, RecordedEvent>();
+        if (frontends.Count == 0 || await services.EventAsync(through, cancellationToken) is not { } newest)
+            return found;
+        await foreach (var e in services.BackAsync(newest.Envelope.Stream, through, cancellationToken))
+        {
+            var change = (ServicesChanged)e.Event;
+            foreach (var id in change.Frontends.Select(f => f.Id).Concat(change.Endpoints.Select(c => c.Id)).Where(frontends.Contains))
+                found.TryAdd(id, e);
+            if (found.Count == frontends.Count)
+                break;
+        }
+        return found;
+    }
+
     /// <summary>The first state that can be rebuilt.</summary>
     internal static async Task<PastServices> FirstAsync(NodeHistory services, CancellationToken cancellationToken) => await ReadAsync(
         services.Journal, await services.FirstStateAsync(cancellationToken) ?? services.Horizon.LastOrdering, cancellationToken);

@@ -66,7 +66,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     /// <remarks>Flows and Services are of two journals, which may be a moment apart; and no switch takes a flow without its group.</remarks>
     private static ImmutableArray<GroupDescription> GroupsOf(NodeState state, FlowTables tables)
     {
-        ImmutableArray<GroupDescription> known = [.. state.Services.Frontends.SelectMany(ServiceGroups.For)];
+        ImmutableArray<GroupDescription> known = [.. state.Services.Frontends.SelectMany(frontend => FrontendGroups.For(frontend, state.Services.Scope))];
         var named = tables.All.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(group => group.Id);
         return [.. known, .. named.Except(known.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
     }

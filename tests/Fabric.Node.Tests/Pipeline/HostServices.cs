@@ -4,6 +4,7 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 

@@ -1,8 +1,7 @@
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.History;
 
 /// <summary>Which groups a frontend has. Where the bridge serves clients outside too, their traffic policy may need a further one.</summary>
 public static class FrontendGroups
@@ -17,12 +16,12 @@ public static class FrontendGroups
             : ServiceGroups.For(frontend);
     }
 
-    internal static IEnumerable<TrafficPolicy> PoliciesOf(ServiceFrontend frontend, ServiceScope scope) => IsExternal(frontend, scope)
+    public static IEnumerable<TrafficPolicy> PoliciesOf(ServiceFrontend frontend, ServiceScope scope) => IsExternal(frontend, scope)
         ? ((IEnumerable<TrafficPolicy>)[frontend.InternalPolicy, TrafficPolicy.Cluster, frontend.ExternalPolicy]).Distinct().Order()
         : ServiceGroups.PoliciesOf(frontend);
 
     /// <summary>Whether it has places besides its ClusterIP.</summary>
-    internal static bool IsExternal(ServiceFrontend frontend) => frontend.NodePort != 0 || frontend.Addresses.Length > 1;
+    public static bool IsExternal(ServiceFrontend frontend) => frontend.NodePort != 0 || frontend.Addresses.Length > 1;
 
     private static bool IsExternal(ServiceFrontend frontend, ServiceScope scope) => scope == ServiceScope.All && IsExternal(frontend);
 }
