@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Linux;
 using Fabric.Linux.Unix;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
@@ -88,7 +87,8 @@ public sealed class HttpSocket : IAsyncDisposable
         catch (Exception e) when (e is IOException or SocketException)
         {
             server.Dispose();
-            throw new HttpSocketException($"listen on {where}", e.Message, e.InnerException is AddressInUseException, e);
+            var isTaken = e.GetBaseException() is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse };
+            throw new HttpSocketException($"listen on {where}", e.Message, isTaken, e);
         }
         catch
         {

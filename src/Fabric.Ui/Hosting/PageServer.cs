@@ -1,11 +1,11 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Fabric.Cli;
 using Fabric.Ui.Journals;
 using Fabric.Ui.Layout;
 using Fabric.Ui.Map;
 using Fabric.Ui.State;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.DataProtection;
 
 namespace Fabric.Ui.Hosting;
@@ -13,7 +13,7 @@ namespace Fabric.Ui.Hosting;
 /// <summary>Serves the page on loopback until the command is ended.</summary>
 internal static class PageServer
 {
-    /// <exception cref="CommandException">The port is taken, or there is nothing to show.</exception>
+    /// <exception cref="CommandException">The port can't be had, or there is nothing to show.</exception>
     public static async Task<int> RunAsync(UiRequest request, CancellationToken cancellationToken)
     {
         // The page ends with its terminal too.
@@ -63,15 +63,18 @@ internal static class PageServer
             await app.StartAsync(cancellationToken);
             return app;
         }
-        catch (IOException e) when (e.InnerException is AddressInUseException)
+        // Kestrel wraps a port that was taken before it binds, but not one taken before it listens, nor any other refusal.
+        catch (Exception e) when (e.GetBaseException() is SocketException refusal)
         {
             await app.DisposeAsync();
-            if (port is not null)
-                throw new CommandException(ExitCode.Usage, $"port {port} is taken on this machine: name another with --port, or leave it out", e);
+            var why = refusal.SocketErrorCode == SocketError.AddressAlreadyInUse ? "is taken on this machine" : $"can't be opened ({refusal.Message})";
+            return port switch
+            {
+                null => await StartAsync(0, source, visitors, cancellationToken),
+                0 => throw new CommandException(ExitCode.Wrong, $"no port of 127.0.0.1 can be opened ({refusal.Message}): see that the device lo has this address", e),
+                _ => throw new CommandException(ExitCode.Usage, $"port {port} {why}: name another with --port, or leave it out", e),
+            };
         }
-        app = Build(0, source, visitors);
-        await app.StartAsync(cancellationToken);
-        return app;
     }
 
     private static WebApplication Build(int port, JournalSource source, Visitors visitors)

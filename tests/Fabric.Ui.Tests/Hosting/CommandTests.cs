@@ -46,7 +46,7 @@ public sealed class CommandTests : IDisposable
         var asked = await File.ReadAllLinesAsync(Path.Combine(_folder.FullName, "asked"));
         await EndAsync(command);
 
-        Assert.StartsWith("http://127.0.0.1:", link, StringComparison.Ordinal);
+        Assert.True(link.StartsWith("http://127.0.0.1:", StringComparison.Ordinal), link);
         Assert.All(asked, a => Assert.Equal("exec -n fabric-system -i fabric-node-a1 -c fabric-node -- fabric relay", a));
         Assert.Empty(_folder.GetDirectories("fabric-*"));
     }
@@ -62,6 +62,21 @@ public sealed class CommandTests : IDisposable
         var errors = await command.StandardError.ReadToEndAsync().WaitAsync(s_patience);
 
         Assert.Equal($"fabric: {message}\n", errors);
+    }
+
+    [SkippableFact]
+    public async Task A_port_that_the_user_may_not_open_is_named()
+    {
+        Skip.IfNot(Environment.IsPrivilegedProcess, "only root can give up a capability");
+        Skip.If(int.Parse(await File.ReadAllTextAsync("/proc/sys/net/ipv4/ip_unprivileged_port_start")) <= 80, "everybody may open port 80 here");
+        await using var story = await ShownStory.TellAsync();
+        using var command = Start("/usr/bin/setpriv", "--bounding-set=-net_bind_service", "--inh-caps=-net_bind_service",
+            PathOf("fabric"), "ui", "--journal", story.Path, "--port", "80");
+
+        var said = await LinkAsync(command);
+        command.Kill();
+
+        Assert.Equal("fabric: port 80 can't be opened (Permission denied): name another with --port, or leave it out\n", said);
     }
 
     private Process Start(string program, params string[] arguments)
