@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using Fabric.Messages.Cni;
-using FsCheck;
 using FsCheck.Fluent;
 
 namespace Fabric.Cni.Tests;
@@ -47,7 +46,7 @@ public sealed class FrameTests
             Assert.Equal(
                 (id, done.Outcome, -1, Convert.ToHexString(a), Convert.ToHexString(b)),
                 (d!.Id, d.Outcome, d.Status, Convert.ToHexString(d.Stdout.Span), Convert.ToHexString(d.Stderr.Span)));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     [Fact]
@@ -87,7 +86,7 @@ public sealed class FrameTests
             _ = CniResultFrame.Decode(bytes, out _);
             _ = CniExecFrame.Decode(bytes, out _);
             _ = CniExecResultFrame.Decode(bytes, out _);
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     [Theory]

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using Fabric.Messages.Cni;
-using FsCheck;
 using FsCheck.Fluent;
 
 namespace Fabric.Cni.Tests;
@@ -68,7 +67,7 @@ public sealed class TopLevelJsonTests
             var json = JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, object> { ["before"] = new[] { k }, [k + "!"] = v });
             Assert.Equal(v, TopLevelJson.String(json, k + "!"));
             Assert.True(TopLevelJson.IsObject(json));
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
         static string Clean(string? text) => string.Concat((text ?? "").Where(c => !char.IsSurrogate(c)));
     }
@@ -78,5 +77,5 @@ public sealed class TopLevelJsonTests
     {
         _ = TopLevelJson.String(bytes, "k");
         _ = TopLevelJson.String([.. "{\"k\":\""u8, .. bytes], "k");
-    }).QuickCheckThrowOnFailure();
+    }).CheckSeeded();
 }

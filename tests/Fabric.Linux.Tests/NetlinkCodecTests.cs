@@ -4,7 +4,6 @@ using System.Net.NetworkInformation;
 using System.Text;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
-using FsCheck;
 using FsCheck.Fluent;
 
 namespace Fabric.Linux.Tests;
@@ -28,7 +27,7 @@ public sealed class NetlinkCodecTests
             Assert.Equal(values, read.Select(a => a.Value));
             Assert.Equal(Slow(messages.Body.ToArray()), read, Same);
             Assert.False(messages.Next());
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     [Fact]
@@ -54,7 +53,7 @@ public sealed class NetlinkCodecTests
             var messages = new NetlinkMessages(bytes);
             while (messages.Next())
                 Assert.True(messages.Body.Length <= bytes.Length);
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     [Fact]

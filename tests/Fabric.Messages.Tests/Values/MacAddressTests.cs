@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 
 namespace Fabric.Messages.Tests;
@@ -37,7 +36,7 @@ public sealed class MacAddressTests
             var mac = MacAddress.LocallyAdministered(seed);
             return !mac.IsMulticast && (mac.Bits >> 41 & 1) == 1 && MacAddress.Parse(mac.ToString()) == mac
                 && MacAddress.From(mac.ToPhysical()) == mac;
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     [Fact]
     public void More_than_48_bits_are_refused() => Assert.Throws<ArgumentOutOfRangeException>(() => new MacAddress(1UL << 48));

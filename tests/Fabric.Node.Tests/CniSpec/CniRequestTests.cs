@@ -2,7 +2,6 @@ using System.Text;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Fabric.Node.CniSpec;
-using FsCheck;
 using FsCheck.Fluent;
 
 namespace Fabric.Node.Tests.CniSpec;
@@ -300,7 +299,7 @@ public sealed class CniRequestTests
                 _ = CniRequest.Parse(Frame(command: command) with { Stdin = bytes }, Id);
                 _ = CniRequest.Parse(Frame(command: command, args: text ?? ""), Id);
             }
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     private static void AssertError(CniRequestFrame frame, int code, string message)
     {

@@ -134,7 +134,7 @@ public sealed class CniResultTests
                 Assert.Equal("", fault);
                 Assert.Equal(version == "1.1.0" ? result : WithoutNewest(result), read);
             }
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
     }
 
     private static CniResult WithoutNewest(CniResult result) => result with

@@ -1,7 +1,6 @@
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
-using FsCheck;
 using FsCheck.Fluent;
 using static Fabric.Entities.AddressPool;
 
@@ -216,7 +215,7 @@ public sealed class AddressPoolTests
                 CheckStep(pool, command);
             }
             pool.StateSurvivesItsSnapshot();
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     private static void CheckStep(EntitySpec<AddressPool.State> pool, Command command)
     {

@@ -1,7 +1,6 @@
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
-using FsCheck;
 using FsCheck.Fluent;
 using static Fabric.Entities.Bridge;
 
@@ -103,7 +102,7 @@ public sealed class BridgeTests
                 Assert.Equal(lending.Held.OrderBy(h => h.Value).Select(h => h.Key), lending.Holders.Values);
             }
             bridge.StateSurvivesItsSnapshot();
-        }).QuickCheckThrowOnFailure();
+        }).CheckSeeded();
 
     private static BridgeEvent.BridgeConfigured Configured(int mtuBytes) => new("br-fabric", "netdev", 1,
         new InterfaceName("fabric-gw0"), default, new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan, 4789,

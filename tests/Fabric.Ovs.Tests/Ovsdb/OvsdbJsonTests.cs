@@ -112,7 +112,7 @@ public sealed class OvsdbJsonTests
         Values.ToArbitrary(),
         value => OvsdbValue.Parse(value.ToString()).Equals(value)
             && OvsdbValue.Parse(value.ToString()).GetHashCode() == value.GetHashCode())
-        .QuickCheckThrowOnFailure();
+        .CheckSeeded();
 
     private static Gen<OvsdbAtom> Atoms => Gen.OneOf(
         ArbMap.Default.GeneratorFor<long>().Select(OvsdbAtom.Integer),
