@@ -1,10 +1,10 @@
 using FsCheck;
 
-namespace Fabric;
+namespace Fabric.Messages.Tests;
 
 internal static class SeededCheck
 {
-    /// <summary>Checks a property with the same cases in each run; FsCheck by itself draws others. FABRIC_SEED and FABRIC_SEEDS say which and how many.</summary>
+    /// <summary>Checks a property with the same cases in each run; FsCheck by itself draws others.</summary>
     public static void CheckSeeded(this Property property) => Check.One(
         Config.QuickThrowOnFailure.WithReplay(new Replay(new Rnd(Number("FABRIC_SEED") ?? 1), null)).WithMaxTest((int)(Number("FABRIC_SEEDS") ?? 100)), property);
 
