@@ -163,7 +163,7 @@ public sealed class LabProxy : IAsyncDisposable
         var context = call.Context;
         using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{_target}{call.Method}")
         {
-            Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = new Passed(context.Request.Body),
+            Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact, Content = await BodyOfAsync(call, cancellationToken),
         };
         foreach (var (name, values) in context.Request.Headers.Where(h => !h.Key.StartsWith(':') && h.Key != "Host"))
         {
@@ -185,6 +185,16 @@ public sealed class LabProxy : IAsyncDisposable
             () => Volatile.Read(ref _deafTo) != call.Method, cancellationToken);
         foreach (var (name, values) in response.TrailingHeaders)
             context.Response.AppendTrailer(name, values.ToArray());
+    }
+
+    /// <summary>Only a watch is passed on in pieces: a server answers a single message before its stream ends, and may then reset that.</summary>
+    private static async Task<HttpContent> BodyOfAsync(Call call, CancellationToken cancellationToken)
+    {
+        if (call.Method.EndsWith("/Watch", StringComparison.Ordinal))
+            return new Passed(call.Context.Request.Body);
+        using var whole = new MemoryStream();
+        await call.Context.Request.Body.CopyToAsync(whole, cancellationToken);
+        return new ByteArrayContent(whole.ToArray());
     }
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)

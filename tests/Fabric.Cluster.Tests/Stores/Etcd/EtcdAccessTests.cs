@@ -196,8 +196,12 @@ public sealed class EtcdAccessTests
             etcd.Ctl("auth", "enable");
             await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
             await using var store = Open($"etcd://{proxy.Endpoint}?user=fab:pw%261");
-            for (var number = 0; proxy.RequestsTo("/etcdserverpb.Auth/Authenticate") < 3; number++)
-                await AppendAsync(store, number);
+            var number = 0;
+            await LabWait.UntilAsync(async () =>
+            {
+                await AppendAsync(store, number++);
+                return proxy.RequestsTo("/etcdserverpb.Auth/Authenticate") >= 3;
+            }, "two tokens have expired", TimeSpan.FromMinutes(1));
         }
         finally
         {
@@ -246,8 +250,11 @@ public sealed class EtcdAccessTests
         return refusal.Message;
     }
 
-    private async Task AppendAsync(EtcdClusterStore store, long expected) =>
-        Assert.IsType<AppendOutcome.Appended>(await store.AppendAsync(_appends.Next(A, expected), default));
+    private async Task AppendAsync(EtcdClusterStore store, long expected)
+    {
+        var outcome = await store.AppendAsync(_appends.Next(A, expected), default);
+        Assert.True(outcome is AppendOutcome.Appended, $"after {expected} events: {outcome}");
+    }
 
     private sealed class PasswordFile : IDisposable
     {
