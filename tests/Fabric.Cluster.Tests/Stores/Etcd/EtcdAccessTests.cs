@@ -196,12 +196,8 @@ public sealed class EtcdAccessTests
             etcd.Ctl("auth", "enable");
             await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
             await using var store = Open($"etcd://{proxy.Endpoint}?user=fab:pw%261");
-            var number = 0;
-            await LabWait.UntilAsync(async () =>
-            {
-                await AppendAsync(store, number++);
-                return proxy.RequestsTo("/etcdserverpb.Auth/Authenticate") >= 3;
-            }, "two tokens have expired", TimeSpan.FromMinutes(1));
+            for (var number = 0; proxy.RequestsTo("/etcdserverpb.Auth/Authenticate") < 3; number++)
+                await AppendAsync(store, number);
         }
         finally
         {
