@@ -21,13 +21,14 @@ public sealed class Verifier(string journal, string database, string runDirector
     /// <exception cref="HistoryException">The journal knows no bridge, or Open vSwitch or the kernel does not answer.</exception>
     public async Task<Verification> VerifyAsync(CancellationToken cancellationToken)
     {
-        var (found, hasServices) = await LookAsync(cancellationToken);
+        // What the first look finds is never shown, and a cause may lie at the beginning of a journal.
+        var (found, hasServices) = await LookAsync(withCauses: false, cancellationToken);
         if (hasServices && !found.Differences.IsEmpty)
             await Task.Delay(ServicesRecorded, time, cancellationToken);
         for (var looks = 1; looks < MostLooks && !found.Differences.IsEmpty; looks++)
         {
             var (ordering, seen) = (found.Ordering, found.Differences.Select(d => d with { Because = null }).ToHashSet());
-            var (again, _) = await LookAsync(cancellationToken);
+            var (again, _) = await LookAsync(withCauses: true, cancellationToken);
             found = again with { Differences = [.. again.Differences.Where(d => seen.Contains(d with { Because = null }))] };
             if (found.Ordering == ordering)
                 break;
@@ -35,7 +36,7 @@ public sealed class Verifier(string journal, string database, string runDirector
         return found;
     }
 
-    private async Task<(Verification Found, bool HasServices)> LookAsync(CancellationToken cancellationToken)
+    private async Task<(Verification Found, bool HasServices)> LookAsync(bool withCauses, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var past = await history.StateAsync((EventBound?)null, cancellationToken);
@@ -50,6 +51,8 @@ public sealed class Verifier(string journal, string database, string runDirector
         var kernel = KernelReader.Read(state);
         var texts = await history.Journal.ReadTextsAsync([.. state.Flows.Programmed], cancellationToken);
         Difference[] all = [.. SwitchComparison.Of(state, texts, ovs), .. UserBridgeComparison.Of(state, ovs.Rows), .. KernelComparison.Of(state, kernel)];
+        if (!withCauses)
+            all = [.. all.Select(d => d with { Because = null })];
         var changes = served is null ? [] : await ServiceHistory.LastChangesAsync(
             services!, served.Ordering, [.. all.Select(d => d.Because).OfType<Because.Frontend>().Select(f => f.Id)], cancellationToken);
         var differences = ImmutableArray.CreateBuilder<DifferenceEntry>();
