@@ -10,8 +10,15 @@ namespace Fabric.Datapath.Pipeline;
 /// Answers for every address of the network with one virtual MAC. So nothing is flooded, and a pod needs no neighbour but the virtual router. Each
 /// sender's own flows keep its own addresses from being answered.
 /// </summary>
+/// <remarks>
+/// The kernel datapath can't write the flags and the option type that distinguish an advertisement from a solicitation. So a solicitation is answered
+/// with a solicitation, and the advertisement with which the asker replies to that is returned to it as the target's (docs/decisions/0029).
+/// </remarks>
 internal static class ArpNdResponder
 {
+    /// <summary>ff02::1:ff00:0/104, the solicited-node multicast addresses (RFC 4291, 2.7.1).</summary>
+    private static readonly UInt128 s_solicitedNode = new(0xff02_0000_0000_0000, 0x0000_0001_ff00_0000);
+
     internal static void AddTo(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network)
     {
         const PipelineTable table = PipelineTable.ArpNdResponder;
@@ -32,9 +39,12 @@ internal static class ArpNdResponder
             Family(v6: true).EthDst(router), Goto(PipelineTable.Conntrack)));
         flows.Add(Flow(cookie, table, FlowPriority.Default, Match.Any));
 
+        // These advertisements only return to their sender, so they need no check of the source.
+        var toRouter = Match.Any.EthDst(router).Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0);
+        flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.AdvertisementToRouter, toRouter, Goto(PipelineTable.NdAdvertisement)));
+        flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Answer, toRouter.OfSource(PacketSource.Gateway), Goto(PipelineTable.NdAdvertisement)));
         flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.ArpNdResponder.Answer,
-            Match.Any.Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0),
-            FlowAction.SetField(OxmField.NdTll, router), FlowAction.ToInPort));
+            Match.Any.Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0), [.. ReturnAdvertisement(router)]));
         flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.Default, Match.Any));
     }
 
@@ -54,7 +64,7 @@ internal static class ArpNdResponder
         var router = mac.ToEthAddr();
         var asked = asker.AsksFor(block);
         return block.IsV6
-            ? Flow(cookie, PipelineTable.ArpNdResponder, priority, asked.IcmpV6Code(0), [.. Advertise(router)])
+            ? Flow(cookie, PipelineTable.ArpNdResponder, priority, asked.IcmpV6Code(0), [.. SolicitAsker(router)])
             : Flow(cookie, PipelineTable.ArpNdResponder, priority, asked.ArpOp(1), [.. Reply(router)]);
     }
 
@@ -73,37 +83,35 @@ internal static class ArpNdResponder
     ];
 
     /// <summary>
-    /// Turns a solicitation into an advertisement (RFC 4861, 4.4), except for the target's link-layer address. A flow can set that field only once
-    /// the type is advertisement, so the next table does it.
+    /// Turns a solicitation into one from its target for the asker. The asker learns the router's MAC from it and sends its queued packets
+    /// (RFC 4861, 7.2.3). The destination is multicast, because only then must the reply carry a link-layer address (7.2.4).
     /// </summary>
-    private static ActionList Advertise(EthAddr router) =>
+    private static ActionList SolicitAsker(EthAddr router) =>
     [
-        FlowAction.SetField(OxmField.Icmpv6Type, NdType.Advertisement),
-        FlowAction.SetField(OxmField.Icmpv6Code, 0),
         FlowAction.Move(OxmField.EthSrc, OxmField.EthDst),
         FlowAction.SetField(OxmField.EthSrc, router),
         FlowAction.Move(OxmField.Ipv6Src, OxmField.Ipv6Dst),
         FlowAction.Move(OxmField.NdTarget, OxmField.Ipv6Src),
-        NdMessage.SetRouterSolicitedOverride,
-        NdMessage.SetOptionToTargetAddress,
-        Goto(PipelineTable.NdAdvertisement),
+        FlowAction.Move(OxmField.Ipv6Dst, OxmField.NdTarget),
+        FlowAction.SetField(OxmField.Ipv6Dst, s_solicitedNode, UInt128.MaxValue << 24),
+        FlowAction.SetField(OxmField.NdSll, router),
+        FlowAction.ToInPort,
     ];
-}
-
-/// <summary>The changes that turn a solicitation into an advertisement, besides type and addresses.</summary>
-internal static class NdMessage
-{
-    /// <summary>
-    /// The flags of RFC 4861, 4.4: router, solicited, override. Without "solicited" the asker's neighbour entry never
-    /// becomes reachable, and fails when it is probed.
-    /// </summary>
-    internal static FlowAction SetRouterSolicitedOverride { get; } =
-        FlowAction.SetField(OxmField.NdReserved, 0xE000_0000u);
 
     /// <summary>
-    /// Makes the source link-layer address option (1) one for the target's address (2), RFC 4861, 4.6.1.
+    /// Turns the asker's advertisement into the target's. It keeps the flag "solicited", without which the asker's neighbor entry would never become
+    /// reachable (RFC 4861, 7.2.5).
     /// </summary>
-    internal static FlowAction SetOptionToTargetAddress { get; } = FlowAction.SetField(OxmField.NdOptionsType, 2);
+    private static ActionList ReturnAdvertisement(EthAddr router) =>
+    [
+        FlowAction.Move(OxmField.EthSrc, OxmField.EthDst),
+        FlowAction.SetField(OxmField.EthSrc, router),
+        FlowAction.Move(OxmField.Ipv6Dst, OxmField.Ipv6Src),
+        FlowAction.Move(OxmField.NdTarget, OxmField.Ipv6Dst),
+        FlowAction.Move(OxmField.Ipv6Src, OxmField.NdTarget),
+        FlowAction.SetField(OxmField.NdTll, router),
+        FlowAction.ToInPort,
+    ];
 }
 
 /// <summary>The ICMPv6 types of neighbour discovery (RFC 4861, section 4).</summary>

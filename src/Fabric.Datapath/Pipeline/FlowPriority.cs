@@ -17,6 +17,7 @@ internal static class FlowPriority
     internal static class SpoofGuard
     {
         internal const ushort Overlay = 400;
+        internal const ushort AdvertisementToRouter = 320;
         internal const ushort OwnResolution = 310;
         internal const ushort NeighbourDiscovery = 300;
         internal const ushort OwnAddress = 200;

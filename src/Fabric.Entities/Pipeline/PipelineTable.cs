@@ -19,7 +19,7 @@ public enum PipelineTable : byte
     /// <summary>Answers ARP and neighbour solicitations; lets only frames to the virtual MAC go on.</summary>
     ArpNdResponder = 20,
 
-    /// <summary>Second half of a neighbour's answer: fields that exist only once the type is advertisement.</summary>
+    /// <summary>Returns a neighbor advertisement to its sender as the answer to its solicitation.</summary>
     NdAdvertisement = 30,
 
     /// <summary>Looks the packet up in its network's conntrack zone.</summary>

@@ -27,21 +27,40 @@ public sealed class ArpNdResponderTests(TraceFixture fixture) : IClassFixture<Tr
     }
 
     [SkippableTheory]
-    [InlineData("fd00:10:244:1::b", "fd00:10:244:1::1")]
-    [InlineData("fd00:10:244:1::b", "fd00:10:244:7::7")]
-    [InlineData(LinkLocal, "fd00:10:244:1::1")]
-    public void A_neighbour_solicitation_is_answered_with_the_virtual_MAC(string source, string target)
+    [InlineData("fd00:10:244:1::b", "fd00:10:244:1::1", "ff02::1:ff00:b")]
+    [InlineData("fd00:10:244:1::b", "fd00:10:244:7::7", "ff02::1:ff00:b")]
+    [InlineData(LinkLocal, "fd00:10:244:1::1", "ff02::1:fff4:10b")]
+    public void A_neighbor_solicitation_is_answered_with_one_from_its_target(string source, string target, string solicitedNode)
     {
         var trace = Trace($"{FromPodToAll},{Solicitation(source, target)}");
 
         Assert.True(trace.IsAnswered, trace.Text);
-        Assert.Equal("136", trace.Final["icmp_type"]);
+        Assert.Equal("135", trace.Final["icmp_type"]);
         Assert.Equal(target, trace.Final["ipv6_src"]);
-        Assert.Equal(source, trace.Final["ipv6_dst"]);
-        Assert.Equal(target, trace.Final["nd_target"]);
-        Assert.Equal(VirtualRouter, trace.Final["nd_tll"]);
-        Assert.Contains("nd_reserved=0xe0000000,nd_options_type=2", trace.Text, StringComparison.Ordinal);
+        Assert.Equal(solicitedNode, trace.Final["ipv6_dst"]);
+        Assert.Equal(source, trace.Final["nd_target"]);
+        Assert.Equal(VirtualRouter, trace.Final["nd_sll"]);
         Assert.Equal(PodMac, trace.Final["dl_dst"]);
+    }
+
+    [SkippableTheory]
+    [InlineData(FromPod, PodMac, "fd00:10:244:1::b")]
+    [InlineData(FromPod, PodMac, LinkLocal)]
+    [InlineData(FromHost, GatewayMac, "fd00:10:244:1::1")]
+    public void An_advertisement_to_the_virtual_router_returns_as_the_targets(string from, string mac, string source)
+    {
+        const string Target = "fd00:10:244:1::c";
+
+        var trace = Trace($"{from},icmp6,ipv6_src={source},ipv6_dst={Target},icmpv6_type=136,icmpv6_code=0,nw_ttl=255,nd_target={source},nd_tll={mac}");
+
+        Assert.True(trace.IsAnswered, trace.Text);
+        Assert.Null(trace.OutPort);
+        Assert.Equal("136", trace.Final["icmp_type"]);
+        Assert.Equal(Target, trace.Final["ipv6_src"]);
+        Assert.Equal(source, trace.Final["ipv6_dst"]);
+        Assert.Equal(Target, trace.Final["nd_target"]);
+        Assert.Equal(VirtualRouter, trace.Final["nd_tll"]);
+        Assert.Equal(mac, trace.Final["dl_dst"]);
     }
 
     [SkippableTheory]

@@ -100,6 +100,8 @@ internal sealed class PipelineNode : IDisposable
     private void AddBridge()
     {
         Ovs.AddBridge(Bridge);
+        // The userspace datapath then refuses what the kernel's refuses.
+        Ovs.Appctl("dpif/set-dp-features", Bridge, "nd_ext", "false");
         Ovs.Vsctl(
             "add-port", Bridge, "fab-overlay", "--", "set", "Interface", "fab-overlay", "type=vxlan",
             "ofport_request=1", "options:remote_ip=flow", "options:key=flow", "--",

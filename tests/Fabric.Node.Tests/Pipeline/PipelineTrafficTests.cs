@@ -154,6 +154,29 @@ public sealed class PipelineTrafficTests(PipelineLab lab) : IClassFixture<Pipeli
     }
 
     [SkippableFact]
+    public async Task Neighbor_discovery_makes_entries_reachable_and_confirms_them_when_they_are_probed()
+    {
+        NeedsLab();
+        var pod = await lab.Node1.AddPodAsync(22);
+        var neighbor = lab.Pod1B.Address(v6: true);
+        try
+        {
+            Assert.True(LabNode.Pings(pod.Namespace, System.Net.IPAddress.Parse(neighbor)));
+            LabWait.Until(IsReachable, "the neighbor is reachable");
+
+            // A probe is unicast, and comes from the link-local address.
+            pod.Namespace.Ip("neighbour", "change", neighbor, "dev", "eth0", "lladdr", Packets.VirtualRouter, "nud", "probe");
+            LabWait.Until(IsReachable, "the probe is answered");
+        }
+        finally
+        {
+            await pod.RemoveAsync();
+        }
+
+        bool IsReachable() => pod.Namespace.Ip("neighbour", "show", neighbor).Contains($"{Packets.VirtualRouter} REACHABLE", StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task A_datagram_larger_than_the_MTU_crosses_the_tunnel_in_fragments()
     {
         NeedsLab();

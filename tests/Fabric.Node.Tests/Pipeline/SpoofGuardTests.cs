@@ -67,7 +67,7 @@ public sealed class SpoofGuardTests(TraceFixture fixture) : IClassFixture<TraceF
     [InlineData(137)]
     public void A_pod_sends_no_router_advertisement_and_no_other_neighbour_discovery(int type)
     {
-        Assert.Equal(PipelineTable.SpoofGuard, Trace($"{FromPod},icmp6,ipv6_src=fd00:10:244:1::b," +
+        Assert.Equal(PipelineTable.SpoofGuard, Trace($"{(type == 136 ? FromPodToAll : FromPod)},icmp6,ipv6_src=fd00:10:244:1::b," +
             $"ipv6_dst=fd00:10:244:1::c,nw_ttl=255,icmpv6_type={type},icmpv6_code=0").DroppedIn);
         Assert.Equal(PipelineTable.SpoofGuard, Trace($"in_port=11,dl_src={PodMac},dl_dst=33:33:00:00:00:01,icmp6," +
             $"ipv6_src={LinkLocal},ipv6_dst=ff02::1,nw_ttl=255,icmpv6_type={type},icmpv6_code=0").DroppedIn);
