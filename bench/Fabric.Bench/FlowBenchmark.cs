@@ -19,12 +19,15 @@ internal static class FlowBenchmark
             var file = Path.Combine(folder, "flows");
             await File.WriteAllLinesAsync(file, flows.Select(f => f.ToString()));
             FlowMod[] adds = [.. flows.Select(FlowMod.Add)];
-            Samples mine = new(), theirs = new();
+            Samples mine = new(), theirs = new(), dumps = new();
             for (var round = -2; round < rounds; round++)
             {
                 var start = Stopwatch.GetTimestamp();
                 await raw.OpenFlow.ApplyBundleAsync(adds);
                 var bundled = Stopwatch.GetElapsedTime(start);
+                start = Stopwatch.GetTimestamp();
+                await raw.OpenFlow.DumpFlowsAsync();
+                var dumped = Stopwatch.GetElapsedTime(start);
                 await ClearAsync(raw);
                 var (exitCode, elapsed) = ChildProcess.Run("/usr/bin/ovs-ofctl",
                     new Dictionary<string, string> { ["OVS_RUNDIR"] = raw.Ovs.RunFolder }, "/dev/null", Path.Combine(folder, "out"),
@@ -36,8 +39,10 @@ internal static class FlowBenchmark
                     continue;
                 mine.Add(bundled);
                 theirs.Add(elapsed);
+                dumps.Add(dumped);
             }
             results.Add(ResultRow.Times($"{Flows:n0} flows in one bundle", mine, theirs, "ovs-ofctl --bundle add-flows", 0.4));
+            results.Add(new ResultRow("  dumped", "ms", dumps.Median.TotalMilliseconds, dumps.P99.TotalMilliseconds, null, "", null));
         }
         finally
         {

@@ -29,6 +29,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("store", false, StoreTrafficBenchmark.RunAsync),
     ("nodes", false, NodeObjectsBenchmark.RunAsync),
     ("agents", false, AgentsBenchmark.RunAsync),
+    ("linux", true, results => LinuxBenchmark.RunAsync(results, rounds)),
     ("attach", true, results => AttachBenchmark.RunAsync(results, pods, rounds)),
     ("burst", true, results => BurstBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("flows", true, results => FlowBenchmark.RunAsync(results, Math.Max(1, rounds / 6))),

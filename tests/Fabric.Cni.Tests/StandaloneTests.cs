@@ -1,12 +1,10 @@
 using System.Buffers.Binary;
-using System.Diagnostics;
 using Fabric.Messages.Cni;
-using Xunit.Abstractions;
 
 namespace Fabric.Cni.Tests;
 
 /// <summary>What the binary does alone, and what it asks of the machine it runs on.</summary>
-public sealed class StandaloneTests(ITestOutputHelper output)
+public sealed class StandaloneTests
 {
     private const string Supported = """ "supportedVersions":["0.1.0","0.2.0","0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"]} """;
 
@@ -74,22 +72,16 @@ public sealed class StandaloneTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Two_hundred_calls_succeed_and_their_time_is_printed()
+    public async Task Two_hundred_calls_succeed()
     {
         using var agent = new ScriptedAgent();
         var environment = CniBinary.Add(agent.SocketPath);
-        var milliseconds = new List<double>();
         for (var i = 0; i < 200; i++)
         {
             var served = agent.AnswerAsync(0, "{}"u8.ToArray());
-            var start = Stopwatch.GetTimestamp();
             var run = await CniBinary.RunAsync(environment, """{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"}""");
-            milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
             Assert.Equal(new CniRun(0, "{}", ""), run);
             Assert.Equal(CniNetNs.Attached, (await served).NetNs);
         }
-        milliseconds.Sort();
-        output.WriteLine($"ADD through a scripted agent, 200 runs, process start by .NET included: median {milliseconds[100]:F2} ms, "
-            + $"p90 {milliseconds[180]:F2} ms");
     }
 }

@@ -1,9 +1,6 @@
-using System.Diagnostics;
-using Xunit.Abstractions;
-
 namespace Fabric.Linux.Tests;
 
-public sealed class NetworkNamespaceTests(ITestOutputHelper output)
+public sealed class NetworkNamespaceTests
 {
     [SkippableFact]
     public void Identity_is_device_and_inode_as_stat_prints_them()
@@ -94,21 +91,5 @@ public sealed class NetworkNamespaceTests(ITestOutputHelper output)
         ScratchNamespace.Require();
         using var scratch = new ScratchNamespace();
         Assert.Throws<InvalidOperationException>(() => scratch.Handle.Run(() => scratch.Handle.Run(() => 1)));
-    }
-
-    [SkippableFact]
-    public void A_call_into_a_namespace_is_measured()
-    {
-        ScratchNamespace.Require();
-        using var scratch = new ScratchNamespace();
-        var times = new double[2000];
-        for (var i = 0; i < times.Length; i++)
-        {
-            var start = Stopwatch.GetTimestamp();
-            scratch.Handle.Run(() => i);
-            times[i] = Stopwatch.GetElapsedTime(start).TotalMicroseconds;
-        }
-        Array.Sort(times);
-        output.WriteLine($"call into a namespace: median {times[1000]:F1} us, p90 {times[1800]:F1} us");
     }
 }

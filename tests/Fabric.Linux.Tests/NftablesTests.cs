@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
@@ -211,7 +210,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
     [SkippableTheory]
     [InlineData(0)]
     [InlineData(250)]
-    public void An_ingress_drop_is_measured_by_libnftables_and_by_nfnetlink(int existing)
+    public void An_ingress_drop_is_removed_whether_libnftables_or_nfnetlink_added_it(int existing)
     {
         Require();
         using var scratch = new ScratchNamespace();
@@ -222,29 +221,10 @@ public sealed class NftablesTests(ITestOutputHelper output)
             links.CreateVeth(new Route.VethPair { Name = $"fabt{i}", PeerName = $"fabt{i + 1}" });
         for (var i = 1; i <= existing; i++)
             drop.Add($"fabt{i}");
-        var library = Median(() => nft.Run(
-            "add table netdev fab-t; add chain netdev fab-t drop-fabt0 "
-            + "{ type filter hook ingress device \"fabt0\" priority 0; policy drop; }"),
-            () => Assert.True(drop.Remove("fabt0")));
-        var direct = Median(() => drop.Add("fabt0"), () => Assert.True(drop.Remove("fabt0")));
+        nft.Run("add table netdev fab-t; add chain netdev fab-t drop-fabt0 { type filter hook ingress device \"fabt0\" priority 0; policy drop; }");
+        Assert.True(drop.Remove("fabt0"));
         drop.Add("fabt0");
-        var removal = Median(() => drop.Remove("fabt0"), () => drop.Add("fabt0"));
-        output.WriteLine(
-            $"{existing} chains: libnftables {library:F0} us, nfnetlink {direct:F0} us, remove {removal:F0} us");
-    }
-
-    private static double Median(Action measured, Action between)
-    {
-        var times = new double[51];
-        for (var i = 0; i < times.Length; i++)
-        {
-            var start = Stopwatch.GetTimestamp();
-            measured();
-            times[i] = Stopwatch.GetElapsedTime(start).TotalMicroseconds;
-            between();
-        }
-        Array.Sort(times);
-        return times[times.Length / 2];
+        Assert.True(drop.Remove("fabt0"));
     }
 
     private static void Require()

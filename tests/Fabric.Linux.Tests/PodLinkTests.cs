@@ -1,13 +1,11 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.NetworkInformation;
 using Fabric.Linux.Pods;
 using Fabric.Linux.Route;
-using Xunit.Abstractions;
 
 namespace Fabric.Linux.Tests;
 
-public sealed partial class PodLinkTests(ITestOutputHelper output)
+public sealed partial class PodLinkTests
 {
     private static readonly PhysicalAddress PodMac = PhysicalAddress.Parse("0A-58-0A-01-00-05");
 
@@ -68,47 +66,6 @@ public sealed partial class PodLinkTests(ITestOutputHelper output)
             .Select(f => f.GetString()));
         Assert.Equal("0", pod.Exec("cat", "/proc/sys/net/ipv6/conf/eth0/accept_ra").Trim());
         Assert.Contains("tx-checksumming: off", pod.Exec("ethtool", "-k", "eth0"));
-    }
-
-    [SkippableFact]
-    public void Attach_of_200_pods_is_measured()
-    {
-        ScratchNamespace.Require();
-        var pods = new List<ScratchNamespace>();
-        using var node = new ScratchNamespace();
-        using var host = RouteNetlink.OpenIn(node.Handle);
-        var link = new PodLink(host);
-        try
-        {
-            for (var i = 0; i < 200; i++)
-                pods.Add(new ScratchNamespace());
-            Measure("IPv4 and IPv6, offload off", Spec);
-            Measure("IPv4 alone", (pod, attachment, name) => Spec(pod, attachment, name) with
-            {
-                Addresses = [new(IPAddress.Parse("10.1.0.5"), 24)],
-                Routes = [new(IPNetwork.Parse("0.0.0.0/0"), IPAddress.Parse("10.1.0.1"))],
-                TransmitChecksumOffload = true,
-            });
-        }
-        finally
-        {
-            pods.ForEach(pod => pod.Dispose());
-        }
-
-        void Measure(string what, Func<ScratchNamespace, string, string, PodLinkSpec> spec)
-        {
-            var times = new List<double>();
-            for (var i = 0; i < pods.Count; i++)
-            {
-                var start = Stopwatch.GetTimestamp();
-                link.Attach(spec(pods[i], $"c{i}/eth0", $"fabt{i}"));
-                times.Add(Stopwatch.GetElapsedTime(start).TotalMicroseconds);
-            }
-            times.Sort();
-            output.WriteLine(
-                $"attach, {what}: median {times[100]:F0} us, p90 {times[180]:F0} us, min {times[0]:F0} us");
-            Assert.True(host.DeleteGroup(4711));
-        }
     }
 
     [SkippableFact]
@@ -331,10 +288,8 @@ public sealed partial class PodLinkTests(ITestOutputHelper output)
             attachments[$"fabt{i}"] = $"c{i}/net{i}";
         }
 
-        var start = Stopwatch.GetTimestamp();
         Assert.Empty(link.DeleteHostEnds(attachments, 666));
 
-        output.WriteLine($"delete 100 attachments: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
         Assert.Equal(["lo"], Names(node));
         Assert.Equal(["lo"], Names(pod));
     }

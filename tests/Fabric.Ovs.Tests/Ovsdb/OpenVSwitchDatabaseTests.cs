@@ -1,15 +1,13 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.Globalization;
 using Fabric.Lab;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
-using Xunit.Abstractions;
 
 namespace Fabric.Ovs.Tests.Ovsdb;
 
 /// <summary>The typed layer against a real Open vSwitch with its userspace datapath.</summary>
-public sealed class OpenVSwitchDatabaseTests(ITestOutputHelper output) : IDisposable
+public sealed class OpenVSwitchDatabaseTests : IDisposable
 {
     private static readonly BridgeSpec Bridge = new("fabt-br", "netdev")
     {
@@ -138,41 +136,27 @@ public sealed class OpenVSwitchDatabaseTests(ITestOutputHelper output) : IDispos
         AddVeths(100);
         var ports = Enumerable.Range(0, 100).Select(index => Veth(index) with { OfPortRequest = index + 100 });
 
-        var watch = Stopwatch.StartNew();
         await database.AddPortsAsync("fabt-br", [.. ports], Deadline);
-        var commit = watch.Elapsed.TotalMilliseconds;
         var ofports = await Task.WhenAll(Enumerable.Range(0, 100)
             .Select(index => database.WaitForOfportAsync(Veth(index).Name, Deadline)));
-        output.WriteLine(Format(
-            $"100 ports: commit {commit:F1} ms, all ofports {watch.Elapsed.TotalMilliseconds:F1} ms"));
 
         Assert.Equal(Enumerable.Range(100, 100), ofports);
-        watch.Restart();
         await database.RemovePortsAsync("fabt-br", [.. Enumerable.Range(0, 5).Select(i => Veth(i).Name)], Deadline);
-        output.WriteLine(Format($"5 ports removed one by one: {watch.Elapsed.TotalMilliseconds:F1} ms"));
         Assert.Equal(95 + 1, database.View.PortsOf("fabt-br").Length);
         Assert.Equal(95 + 1, database.View.Interfaces.Count);
     }
 
     [SkippableFact]
-    public async Task Adding_ports_one_by_one_prints_its_medians()
+    public async Task Ports_that_are_added_one_by_one_each_get_an_ofport()
     {
         await using var database = await ConnectAsync();
         await database.EnsureBridgeAsync(Bridge, Deadline);
         AddVeths(40);
-        var commits = new List<double>();
-        var known = new List<double>();
         for (var index = 0; index < 40; index++)
         {
-            var watch = Stopwatch.StartNew();
             await database.AddPortsAsync("fabt-br", [Veth(index)], Deadline);
-            commits.Add(watch.Elapsed.TotalMilliseconds);
             Assert.True(await database.WaitForOfportAsync(Veth(index).Name, Deadline) > 0);
-            known.Add(watch.Elapsed.TotalMilliseconds);
         }
-
-        output.WriteLine(Format(
-            $"add port, median of 40: commit {Median(commits):F2} ms, ofport known {Median(known):F2} ms"));
     }
 
     private async Task<InterfaceRow> WaitForInterfaceAsync(
@@ -186,8 +170,6 @@ public sealed class OpenVSwitchDatabaseTests(ITestOutputHelper output) : IDispos
             snapshot => new OpenVSwitchView(snapshot).Bridges.Values.FirstOrDefault(condition), Deadline);
 
     private static string Format(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
-
-    private static double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
 
     private static PortSpec Veth(int index) => new(Format($"fabt{index}"));
 
