@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 public abstract class EndToEndLab(int nodeCount, params (string Name, string Value)[] options) : IAsyncLifetime
 {
     private readonly List<EndToEndNode> _nodes = [];
+    private List<EndToEndNodeBaseline> _baselines = [];
     private LabUnderlay? _underlay;
     private string? _folder;
 
@@ -39,6 +40,7 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
             node.Launch();
         await Task.WhenAll(_nodes.Select(n => n.WaitUntilReadyAsync()));
         await PrepareAsync();
+        _baselines = [.. _nodes.Select(n => new EndToEndNodeBaseline(n))];
     }
 
     /// <summary>One more node of the same cluster, its agent not started; the caller disposes it.</summary>
@@ -83,13 +85,14 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     {
     }
 
-    /// <summary>Runs a test's body; its failure tells what the agents logged meanwhile.</summary>
+    /// <summary>Restores the nodes and runs a test's body; its failure tells what the agents logged meanwhile.</summary>
     public async Task TestAsync(Func<Task> body)
     {
         Skip.If(Missing is not null, Missing);
         var before = _nodes.ToDictionary(n => n, n => n.Log.Length);
         try
         {
+            await Task.WhenAll(_baselines.Select(b => b.RestoreAsync()));
             await body();
         }
         catch (Exception e) when (e is not SkipException)
