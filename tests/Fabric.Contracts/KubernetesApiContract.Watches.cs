@@ -117,12 +117,12 @@ public abstract partial class KubernetesApiContract
     }
 
     [SkippableFact]
-    public async Task A_bookmark_says_how_far_a_silent_watch_is()
+    public virtual async Task A_bookmark_says_how_far_a_silent_watch_is()
     {
-        Skip.If(BookmarksTakeLong is not null, BookmarksTakeLong);
         var from = (await List(Here, 0)).ResourceVersion;
         var map = await ConfigMap("a", "1");
-        using var patience = new CancellationTokenSource(Patience);
+        // kube-apiserver sends a bookmark once a minute.
+        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1) + Patience);
         await using var watch = Api.WatchAsync(WidgetObject.Resource, Here, from, patience.Token).GetAsyncEnumerator(patience.Token);
         var next = watch.MoveNextAsync();
         await ProvokeBookmarksAsync();

@@ -31,9 +31,6 @@ public abstract partial class KubernetesApiContract : IAsyncLifetime
     /// <summary>Lets the server forget all versions but the newest, as the compaction of its storage does.</summary>
     protected abstract Task CompactAsync();
 
-    /// <summary>Why the test of bookmarks is skipped: a real server takes a minute, and nothing hurries it.</summary>
-    protected virtual string? BookmarksTakeLong => null;
-
     /// <summary>Lets the server send its bookmarks now, to watches that have begun.</summary>
     protected virtual Task ProvokeBookmarksAsync() => Task.CompletedTask;
 

@@ -27,10 +27,11 @@ public sealed class LabApi : IDisposable
         standIn?.SetTokens(_issued);
         AdminKubeconfig = real?.AdminKubeconfig ?? Write("admin", standIn!.Url, StandingCredentials);
         _admin = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: AdminKubeconfig), TimeProvider.System);
-        foreach (var definition in Directory.GetFiles(definitions, "*.yaml"))
-            Apply(File.ReadAllText(definition));
-        Apply("apiVersion: v1\nkind: Namespace\nmetadata: {name: fabric-system}\n");
-        Apply("apiVersion: v1\nkind: Secret\nmetadata: {name: fabric-remoting, namespace: fabric-system}\n");
+        Apply(string.Join("\n---\n", [
+            .. Directory.GetFiles(definitions, "*.yaml").Select(File.ReadAllText),
+            "apiVersion: v1\nkind: Namespace\nmetadata: {name: fabric-system}",
+            "apiVersion: v1\nkind: Secret\nmetadata: {name: fabric-remoting, namespace: fabric-system}",
+        ]));
     }
 
     /// <summary>On loopback.</summary>

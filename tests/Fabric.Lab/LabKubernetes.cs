@@ -170,6 +170,8 @@ public sealed partial class LabKubernetes : IDisposable
         [
             Path.Combine(Assets, "etcd"), "--data-dir", Path.Combine(Folder, "etcd-data"), "--logger=zap", "--log-level=warn",
             "--listen-client-urls", client, "--advertise-client-urls", client, "--unsafe-no-fsync",
+            // As kubeadm sets it. The API server's bookmarks advance only when etcd reports progress.
+            "--experimental-watch-progress-notify-interval=5s",
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}",
         ]);
     }
@@ -195,6 +197,8 @@ public sealed partial class LabKubernetes : IDisposable
     {
         var log = Path.Combine(Folder, $"{name}.log");
         var start = new ProcessStartInfo("/bin/sh", ["-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1", "sh", log, .. command]);
+        // Go's garbage collector otherwise runs dozens of times while a server starts.
+        start.Environment["GOGC"] = "400";
         var process = Process.Start(start) ?? throw new LabException(name, -1, "the process did not start");
         File.WriteAllText(Path.Combine(Folder, $"{name}.pid"), process.Id.ToString(CultureInfo.InvariantCulture));
         return process;
@@ -206,6 +210,10 @@ public sealed partial class LabKubernetes : IDisposable
         var url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}/v3/{call}");
         return JsonDocument.Parse(LabCommand.Run("curl", "-sS", "--fail", "-d", body, url));
     }
+
+    /// <summary>One request as the admin. Polling with kubectl would take more processor time than the server's start.</summary>
+    private string Get(string path) =>
+        LabCommand.Run("curl", "-sS", "--fail-with-body", "--noproxy", "*", "--cacert", CaFile, "-H", $"Authorization: Bearer {AdminToken}", Local + path);
 
     private void AwaitReady()
     {
@@ -219,7 +227,7 @@ public sealed partial class LabKubernetes : IDisposable
                         throw new LabException("kube-apiserver", _server.ExitCode, Tail("kube-apiserver"));
                     try
                     {
-                        return Kubectl("get", "--raw", "/readyz") == "ok" && Kubectl("get", "namespace", "default").Length > 0;
+                        return Get("/readyz") == "ok" && Get("/api/v1/namespaces/default").Length > 0;
                     }
                     catch (LabException e)
                     {

@@ -34,5 +34,7 @@ public sealed class KubernetesApiTests : KubernetesApiContract
         return Task.CompletedTask;
     }
 
-    protected override string? BookmarksTakeLong => "kube-apiserver sends bookmarks once a minute, and nothing hurries it";
+    [SkippableFact]
+    [Trait("Tier", "all")]
+    public override Task A_bookmark_says_how_far_a_silent_watch_is() => base.A_bookmark_says_how_far_a_silent_watch_is();
 }
