@@ -2,8 +2,10 @@
 # Installs the Debian packages that building, testing and the demo need, and checks the .NET SDK.
 #
 #   scripts/install-dependencies.sh              installs what is missing of all that make test uses; needs root only if something is
-#   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, tests, browser (the table below)
+#   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, tests, browser, lint (the table below)
+#   scripts/install-dependencies.sh image        installs what goes into the images
 #   scripts/install-dependencies.sh arm64        installs what building for arm64 needs
+#   scripts/install-dependencies.sh emulator     installs what running the programs for arm64 needs
 #   scripts/install-dependencies.sh --missing …  prints the missing packages, one per line, and changes nothing
 #
 # No service is started: Fabric's tests run daemons of their own. Prints nothing when nothing is missing.
@@ -39,17 +41,27 @@ tests       kmod                         modprobe
 tests       libsqlite3-0                 libsqlite3.so.0
 tests       fish                         fish
 tests       zsh                          zsh
+tests       curl                         curl
+tests       python3                      /usr/bin/python3
+lint        shellcheck                   shellcheck
 browser     chromium                     chromium
 browser     fonts-dejavu-core            /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
+image       openvswitch-switch           ovs-vswitchd
+image       nftables                     nft
+image       libnftables1                 libnftables.so.1
+image       iproute2                     ip
+image       kmod                         modprobe
+image       busybox-static               /bin/busybox
 arm64       gcc-aarch64-linux-gnu        aarch64-linux-gnu-gcc
 arm64       libc6-dev-arm64-cross        /usr/aarch64-linux-gnu/lib/libc.a
 arm64       binutils                     readelf
 arm64       busybox-static               /bin/busybox
+emulator    qemu-user-static             /usr/bin/qemu-aarch64-static
 '
 print_only=0
 if [ "${1:-}" = --missing ]; then print_only=1; shift; fi
 groups=("$@")
-if [ $# = 0 ]; then groups=(build nodes etcd containerd tests browser); fi
+if [ $# = 0 ]; then groups=(build nodes etcd containerd tests browser lint); fi
 for group in "${groups[@]}"; do
   if ! grep -q "^$group " <<<"$needs"; then
     echo "install-dependencies.sh: there is no group $group, but $(awk 'NF { print $1 }' <<<"$needs" | uniq | paste -sd' ')" >&2

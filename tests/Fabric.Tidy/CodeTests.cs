@@ -75,6 +75,13 @@ public sealed partial class CodeTests
         _findings.AssertNone();
     }
 
+    [Fact]
+    public void Tests_name_only_tiers_that_exist()
+    {
+        Find(Tree.CSharp, UnknownTier(), match => $"{match}: the tiers are all and kernel, and a test without a tier runs in make test");
+        _findings.AssertNone();
+    }
+
     private void Find(IEnumerable<SourceFile> files, Regex pattern, Func<string, string> what)
     {
         foreach (var file in files)
@@ -118,6 +125,9 @@ public sealed partial class CodeTests
 
     [GeneratedRegex(@"\bcatch\s*(\(\s*(System\.)?Exception(\s+\w+)?\s*\)\s*)?\{\s*\}")]
     private static partial Regex EmptyCatch();
+
+    [GeneratedRegex("""Trait\("(?!Tier", "(all|kernel)")[Tt]ier".*?\)""")]
+    private static partial Regex UnknownTier();
 
     [GeneratedRegex(@"\basync\s+[v]oid\b")]
     private static partial Regex AsyncVoid();

@@ -6,6 +6,15 @@ namespace Fabric.Tidy;
 /// <summary>Rules about shell scripts, which nothing compiles.</summary>
 public sealed partial class ScriptTests
 {
+    /// <summary>Scripts that are older than the rule that scripts pass shellcheck. This list does not grow.</summary>
+    private static readonly HashSet<string> s_exemptFromShellcheck =
+    [
+        ".ci/run", "packaging/kubectl_complete-fabric", "packaging/postinst", "packaging/postrm", "packaging/prerm", "scripts/image.sh",
+        "scripts/install-dependencies.sh", "scripts/lint.sh", "scripts/manifests.sh", "scripts/oci.sh", "scripts/ovs-image.sh", "scripts/package.sh",
+        "scripts/profile.sh", "scripts/programs.sh", "scripts/soak.sh", "scripts/step", "scripts/step.sh", "scripts/target.sh",
+        "scripts/test-project.sh", "scripts/test.sh", "scripts/upgrade.sh",
+    ];
+
     private readonly Findings _findings = new();
 
     [Fact]
@@ -13,14 +22,26 @@ public sealed partial class ScriptTests
     {
         foreach (var file in Tree.Texts)
         {
-            var shell = Shell().Match(file.Text) is { Success: true } match ? match.Groups["shell"].Value
-                : file.Path.EndsWith(".sh", StringComparison.Ordinal) ? "bash"
-                : null;
-            if (shell is not null && await ParseAsync(shell, file) is { } complaint)
+            if (ShellOf(file) is { } shell && await ComplaintOfAsync(shell, "-n", file.Path) is { } complaint)
                 _findings.Add(file, 1, $"{shell} -n says: {complaint}");
         }
         _findings.AssertNone();
     }
+
+    [Fact]
+    public async Task Shell_scripts_pass_shellcheck()
+    {
+        foreach (var file in Tree.Texts.Where(file => !s_exemptFromShellcheck.Contains(file.Path)))
+        {
+            if (ShellOf(file) is { } shell
+                && await ComplaintOfAsync("shellcheck", "--norc", "--external-sources", "--format=gcc", $"--shell={shell}", file.Path) is { } complaint)
+                _findings.Add(file, 1, $"shellcheck says:\n{complaint}");
+        }
+        _findings.AssertNone();
+    }
+
+    [Fact]
+    public void Every_script_that_is_exempt_from_shellcheck_exists() => Assert.Empty(s_exemptFromShellcheck.Except(Tree.Texts.Select(file => file.Path)));
 
     [Fact]
     public void What_names_its_interpreter_can_be_run()
@@ -33,13 +54,20 @@ public sealed partial class ScriptTests
         _findings.AssertNone();
     }
 
-    private static async Task<string?> ParseAsync(string shell, SourceFile file)
+    /// <summary>The shell that runs the file; null if it is no shell script.</summary>
+    private static string? ShellOf(SourceFile file) => Shell().Match(file.Text) is { Success: true } match ? match.Groups["shell"].Value
+        : file.Path.EndsWith(".sh", StringComparison.Ordinal) ? "bash"
+        : null;
+
+    /// <summary>The output of a checker that fails; null if it succeeds.</summary>
+    private static async Task<string?> ComplaintOfAsync(string program, params string[] arguments)
     {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        using var process = Process.Start(new ProcessStartInfo(shell, ["-n", file.FullPath]) { RedirectStandardError = true })!;
-        var complaint = await process.StandardError.ReadToEndAsync(deadline.Token);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { WorkingDirectory = Tree.Root, RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(deadline.Token), process.StandardError.ReadToEndAsync(deadline.Token));
         await process.WaitForExitAsync(deadline.Token);
-        return process.ExitCode == 0 ? null : complaint.Trim();
+        return process.ExitCode == 0 ? null : string.Concat(output).Trim();
     }
 
     [GeneratedRegex(@"\A#!\s*(/usr/bin/env\s+|/usr/bin/|/bin/)(?<shell>bash|sh)\b")]
