@@ -73,11 +73,15 @@ $(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMO
 	@install -m 755 $(OUT)/.fabric-ui/fabric-ui $@
 
 .PHONY: test
-test: ## Run every test; the last line counts them (ONLY="Fabric.Ovs.Tests …" runs some projects)
+test: ## Run the quick tier of the tests, as CI does; the last line counts them (ONLY="Fabric.Ovs.Tests …" runs some projects)
 	@scripts/test.sh $(ONLY)
 
+.PHONY: test-all
+test-all: ## Run every test: also all seeds, crash sweeps, kubelets, image, package, arm64 and upgrade (ONLY= as for test)
+	@scripts/test.sh --all $(ONLY)
+
 .PHONY: lint
-lint: ## Check the rules of the tree: lengths, references, links, scripts
+lint: ## Check the rules of the tree: lengths, references, links, scripts (shellcheck)
 	@scripts/lint.sh
 
 .PHONY: soak
@@ -91,7 +95,7 @@ bench: build ## Run the benchmarks and print their tables (ONLY=attach runs one)
 
 .PHONY: picture
 picture: ## Take the README's picture of the page anew, from the journals of a lab with real nodes
-	@scripts/test.sh Fabric.Browser
+	@scripts/test.sh --all Fabric.Browser
 	@install -m 644 TestResults/pictures/page.png docs/page.png
 
 .PHONY: profile
@@ -131,6 +135,7 @@ manifests: ## Render k8s/fabric.yaml and one file for each other overlay (needs 
 
 .PHONY: image
 image: build ## Build out/fabric-image.tar and out/fabric-ovs-image.tar, OCI images (IMAGE=, OVS_IMAGE= name them), and their SBOMs
+	@$(if $(filter amd64,$(ARCH)),scripts/install-dependencies.sh image)
 	@scripts/image.sh $(ARCH)
 	@scripts/ovs-image.sh $(ARCH)
 

@@ -3,6 +3,7 @@
 #
 # Writes NAME.trx, NAME.time and, if something was left behind, NAME.left into the folder RESULTS.
 # Fabric.EndToEnd.A-C is the part of Fabric.EndToEnd whose classes begin with A to C.
+# TEST_TIER=quick leaves out the tests that only make test-all runs.
 # "isolated" says that this process is the first of namespaces of its own: nothing in them is anyone else's.
 set -uo pipefail
 name=$1 results=$2 isolated=${3:-}
@@ -22,21 +23,23 @@ fi
 # What tests share, a daemon for instance, ends when their process exits; by default that is killed 100 ms after the last test.
 export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=30000
 
-project=$name filter=()
+# Tests of the tier "kernel" need modules of the guest's kernel: test-kernel.sh runs them.
+project=$name filter='Tier!=kernel'
+if [ "${TEST_TIER:-all}" = quick ]; then filter+='&Tier!=all'; fi
 if [[ $name =~ ^(.*)\.([A-Z])-([A-Z])$ ]]; then
-  project=${BASH_REMATCH[1]}
+  project=${BASH_REMATCH[1]} classes=()
   for letter in {A..Z}; do
     if [[ $letter < ${BASH_REMATCH[2]} || $letter > ${BASH_REMATCH[3]} ]]; then continue; fi
-    filter+=("FullyQualifiedName~$project.$letter")
+    classes+=("FullyQualifiedName~$project.$letter")
   done
-  filter=(--filter "$(IFS='|'; echo "${filter[*]}")")
+  filter+="&($(IFS='|'; echo "${classes[*]}"))"
 fi
 
 # Of the environment, only what is meant for tests. Agents, etcd and Open vSwitch take variables for options, clients for a proxy's address.
 environment=(LC_ALL=C.UTF-8)
 for variable in $(compgen -e); do
   case $variable in
-    PATH | HOME | CI | DOTNET_* | VSTEST_* | KUBEBUILDER_ASSETS | RELEASED_AGENT | CHROMIUM) ;;
+    PATH | HOME | CI | DOTNET_* | VSTEST_* | KUBEBUILDER_ASSETS | RELEASED_AGENT | OLDER_FORMAT_AGENT | CHROMIUM | TEST_TIER | LAB_DATAPATH) ;;
     FABRIC_SEED | FABRIC_SEEDS | FABRIC_FIRST_SEED | FABRIC_SEEDS_UNTIL | FABRIC_TRACE | FABRIC_STORE_JOURNAL | FABRIC_WRITE_GOLDEN)
       if [ "$project" = Fabric.EndToEnd ]; then continue; fi ;;
     *) continue ;;
@@ -45,7 +48,7 @@ for variable in $(compgen -e); do
 done
 
 began=$(now_ms)
-env -i "${environment[@]}" dotnet test "tests/$project/bin/Release/net10.0/$project.dll" "${filter[@]}" --logger "trx;LogFileName=$name.trx" --results-directory "$results" \
+env -i "${environment[@]}" dotnet test "tests/$project/bin/Release/net10.0/$project.dll" --filter "$filter" --logger "trx;LogFileName=$name.trx" --results-directory "$results" \
   --blame-hang-timeout "${FABRIC_TEST_HANG:-8m}" --blame-hang-dump-type none
 status=$?
 seconds $(($(now_ms) - began)) >"$results/$name.time"

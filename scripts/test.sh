@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# Builds everything once and runs every test project, or those named: scripts/test.sh Fabric.Ovs.Tests
+# test.sh [--all] [PROJECT…]: builds everything once and runs every test project, or those named: scripts/test.sh Fabric.Ovs.Tests
+#
+# It runs the quick tier, and with --all every test. test-kernel.sh runs Fabric.Kernel, the tests on the kernel datapath.
 #
 # The last line is always "N passed, N failed, N skipped"; the exit code is 0 only if tests ran and none failed.
 # As root every project runs inside namespaces of its own (mounts, network, processes), so that a test can disturb
@@ -14,11 +16,16 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE=1
 # Hundreds of programs start, and end before it pays that the runtime compiles their code a second time, or keeps it unwritable.
 export DOTNET_TC_CallCountThreshold=C8 DOTNET_EnableWriteXorExecute=0
+# Idle threads of the pool spin before they sleep, and take the processors from those that have work.
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 export PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 # make leaves them out.
 export RunAnalyzers=true
 results=$PWD/TestResults
 passed=0 failed=0 skipped=0
+export TEST_TIER=quick
+if [ "${1:-}" = --all ]; then TEST_TIER=all; shift; fi
+kernel=Fabric.Kernel
 
 finish() {
   printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
@@ -41,6 +48,8 @@ test_projects() {
   done
 }
 
+selected() { [[ " ${names[*]} " == *" $1 "* ]]; }
+
 # Projects that start daemons or make namespaces have deadlines to meet.
 touches_system() {
   grep -qE 'Fabric\.Lab|Fabric\.Demo' "tests/$1/$1.csproj" || grep -qsE '"(ip|nsenter|unshare|mount|chroot)"' -r "tests/$1" --include='*.cs'
@@ -53,14 +62,21 @@ isolation_works() {
 
 # run_lane NAME…: runs those that no other lane has begun.
 run_lane() {
-  local name
+  local name command
   for name in "$@"; do
     if ! mkdir "$results/$name.begun" 2>/dev/null; then continue; fi
-    if [ "$isolated" = 1 ]; then
-      unshare --mount --net --pid --fork --kill-child --mount-proc scripts/test-project.sh "$name" "$results" isolated
+    echo "$name …"
+    if [ "$name" = "$kernel" ]; then
+      # The guest is the longest job and can use one processor only. With an equal share it would end long after all others.
+      command=(nice -n -10 scripts/test-kernel.sh "$results" "$TEST_TIER")
+      # It makes its own namespaces. This one ends all its processes when the run is interrupted.
+      if [ "$isolated" = 1 ]; then command=(unshare --pid --fork --kill-child --mount-proc "${command[@]}"); fi
+    elif [ "$isolated" = 1 ]; then
+      command=(unshare --mount --net --pid --fork --kill-child --mount-proc scripts/test-project.sh "$name" "$results" isolated)
     else
-      scripts/test-project.sh "$name" "$results"
-    fi >"$results/$name.out" 2>&1 </dev/null
+      command=(scripts/test-project.sh "$name" "$results")
+    fi
+    "${command[@]}" >"$results/$name.out" 2>&1 </dev/null
     echo $? >"$results/$name.status"
     # One write per project, so that the lanes cannot interleave within a report.
     report "$name" >"$results/$name.report"
@@ -84,35 +100,79 @@ report() {
   fi
 }
 
-if ! scripts/install-dependencies.sh; then
-  fail_check 'the dependencies are not complete'
-  finish
-fi
+# What the tests need and the build does not. It runs beside the build, which begins on one processor.
+install_for_tests() {
+  scripts/install-dependencies.sh || return 1
+  scripts/install-kubernetes.sh >"$results/kubernetes" || return 1
+  if selected "$kernel" && [ "$(id -u)" = 0 ] && ! modprobe -qn openvswitch; then scripts/guest.sh --prepare; fi
+}
+
+build() { step "building $1 (Release)" dotnet build "$2" -c Release -v q --nologo '-clp:NoSummary;ErrorsOnly' -tl:off; }
+
+build_tests() {
+  local name
+  if [ $# = 0 ]; then
+    build everything Fabric.sln
+    return
+  fi
+  for name in "${names[@]}"; do
+    build "$name" "tests/$name" || return 1
+  done
+  # The full tier runs tests of these projects on the kernel datapath too.
+  if [ "$TEST_TIER" = all ] && selected "$kernel"; then
+    for name in Fabric.EndToEnd Fabric.Node.Tests; do build "$name" "tests/$name" || return 1; done
+  fi
+}
+
+# What only end-to-end tests of make test-all run. After a failure the other tests still run, and those that lack something are skipped.
+build_deliverables() {
+  local agents variable
+  make --no-print-directory image package || fail_check 'the build of the images and the package'
+  { scripts/install-dependencies.sh emulator && make --no-print-directory image package ARCH=arm64 RunAnalyzers=false; } || fail_check 'the build for arm64'
+  if agents=$(scripts/earlier-agents.sh); then
+    while IFS= read -r variable; do export "${variable?}"; done <<<"$agents"
+  else
+    fail_check 'the build of the earlier agents'
+  fi
+}
+
 mapfile -t names < <(test_projects "$@")
-if [ ${#names[@]} = 0 ]; then
-  fail_check "no test project named $*"
+for name in "$@"; do
+  if ! selected "$name"; then
+    fail_check "no test project named $name"
+    finish
+  fi
+done
+if ! scripts/install-dependencies.sh build; then
+  fail_check 'the dependencies are not complete'
   finish
 fi
 
 rm -rf "$results"
 mkdir -p "$results"
-build() { dotnet build "$1" -c Release -v q --nologo '-clp:NoSummary;ErrorsOnly' -tl:off; }
-if [ $# = 0 ]; then
-  step 'building everything (Release)' build Fabric.sln || { fail_check 'the build'; finish; }
-else
-  for name in "${names[@]}"; do
-    step "building $name (Release)" build "tests/$name" || { fail_check "the build of $name"; finish; }
-  done
+export STEP_LINES=1
+install_for_tests &
+installation=$!
+build_tests "$@" || fail_check 'the build'
+wait "$installation" || fail_check 'the dependencies are not complete'
+if [ "$failed" -gt 0 ]; then finish; fi
+KUBEBUILDER_ASSETS=$(cat "$results/kubernetes")
+if [ -n "$KUBEBUILDER_ASSETS" ]; then
+  # Some tests look for kubectl in PATH.
+  export KUBEBUILDER_ASSETS PATH=$PATH:$KUBEBUILDER_ASSETS
+  echo "The Kubernetes API is that of $("$KUBEBUILDER_ASSETS/kube-apiserver" --version), in $KUBEBUILDER_ASSETS"
 fi
 
 isolated=0
 if isolation_works; then isolated=1; fi
 before=$(ls /run/netns 2>/dev/null | grep '^fab-t')
 # Three lanes: two for what has deadlines, and one for what needs nothing but processors and gets what the others leave.
+# The longest jobs come first, so that the lanes end together.
 parts=() timed=() beside=()
 for name in "${names[@]}"; do
+  if [ "$name" = "$kernel" ]; then parts=("$name" "${parts[@]}")
   # Longer than all others together, so both lanes take part in it, by the first letters of its classes.
-  if [ $# = 0 ] && [ "$name" = Fabric.EndToEnd ]; then parts=("$name".{A-C,D-J,K-O,P-P,Q-Z})
+  elif [ $# = 0 ] && [ "$name" = Fabric.EndToEnd ]; then parts+=("$name".{A-C,D-J,K-O,P-P,Q-Z})
   elif touches_system "$name"; then timed+=("$name")
   else beside+=("$name"); fi
 done
@@ -125,10 +185,12 @@ end_lanes() {
 }
 trap 'end_lanes; exit 130' INT TERM HUP
 { renice -n 5 "$BASHPID" >/dev/null; run_lane "${beside[@]}"; } &
-# Nobody but the end-to-end tests needs the programs that ship.
-if [ $# = 0 ] && ! STEP_LINES=1 make --no-print-directory build; then
+# Only the end-to-end tests need the programs that ship.
+if { [ $# = 0 ] || selected "$kernel"; } && ! make --no-print-directory build; then
   fail_check 'the build of the programs'
   parts=()
+elif [ "$TEST_TIER" = all ] && selected Fabric.EndToEnd; then
+  build_deliverables
 fi
 run_lane "${parts[@]}" "${timed[@]}" &
 run_lane "${parts[@]}" "${timed[@]}" &

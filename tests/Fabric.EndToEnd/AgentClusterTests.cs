@@ -60,6 +60,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_agent_that_stops_hands_the_singletons_over_and_is_not_taken_for_dead() => lab.TestAsync(async () =>
     {
         await WaitForMembersAsync(3);

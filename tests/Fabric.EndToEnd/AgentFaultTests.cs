@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 public sealed class AgentFaultLab() : EtcdLab(5, ("remoting-address", ""), ("cluster-seats", "5"));
 
 /// <summary>What goes wrong between agents: they are one cluster again afterwards, one node ran the singletons, and no pod CIDR has moved.</summary>
+[Trait("Tier", "all")]
 public sealed class AgentFaultTests(AgentFaultLab lab) : IClassFixture<AgentFaultLab>
 {
     private static readonly TimeSpan FormedWithin = TimeSpan.FromSeconds(120);

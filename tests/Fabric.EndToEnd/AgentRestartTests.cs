@@ -33,6 +33,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task With_the_store_unreachable_pods_attach_from_the_journals_cidr() => lab.TestAsync(async () =>
     {
         Skip.If(!File.Exists("/usr/bin/python3"), "python3, which locks the store, is not installed");
@@ -58,6 +59,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_agent_whose_store_does_not_answer_has_the_time_to_stop_in_good_order() => lab.TestAsync(async () =>
     {
         Skip.If(!File.Exists("/usr/bin/python3"), "python3, which locks the store, is not installed");
@@ -79,6 +81,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_second_agent_of_the_same_name_refuses_to_start_naming_both() => lab.TestAsync(async () =>
     {
         var mine = await File.ReadAllTextAsync(Path.Combine(lab.First.Options["state-dir"], "node-uid"));
@@ -105,6 +108,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     [InlineData("header")]
     [InlineData("payload")]
     [InlineData("truncated")]
+    [Trait("Tier", "all")]
     public Task A_damaged_journal_is_set_aside_and_reported(string damage) => lab.TestAsync(async () =>
     {
         var node = lab.First;

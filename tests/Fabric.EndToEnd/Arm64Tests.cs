@@ -3,6 +3,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>What <c>make package ARCH=arm64</c> and <c>make image ARCH=arm64</c> leave, started by an emulator of that processor.</summary>
+[Trait("Tier", "all")]
 public sealed class Arm64Tests : IDisposable
 {
     private const string Emulator = "/usr/bin/qemu-aarch64-static";

@@ -35,6 +35,7 @@ public sealed class BandwidthTests(CniLab lab) : IClassFixture<CniLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Limits_that_somebody_removes_come_back_and_an_agents_death_changes_nothing() => lab.TestAsync(async () =>
     {
         using var pod = await AddAsync(Limits);

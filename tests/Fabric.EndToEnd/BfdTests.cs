@@ -6,12 +6,17 @@ namespace Fabric.EndToEnd;
 /// <summary>Paths to peers that are watched by BFD: seen, lost and healed.</summary>
 public sealed class BfdTests
 {
+    [SkippableFact]
+    public Task A_path_comes_up_is_lost_with_the_underlay_and_heals() => WatchAsync("vxlan", ipv6Underlay: false);
+
     [SkippableTheory]
-    [InlineData("vxlan", false)]
+    [Trait("Tier", "all")]
     [InlineData("vxlan", true)]
     [InlineData("geneve", false)]
     [InlineData("gre", false)]
-    public async Task A_path_comes_up_is_lost_with_the_underlay_and_heals(string overlay, bool ipv6Underlay)
+    public Task Paths_are_watched_over_other_overlays_and_over_IPv6(string overlay, bool ipv6Underlay) => WatchAsync(overlay, ipv6Underlay);
+
+    private static async Task WatchAsync(string overlay, bool ipv6Underlay)
     {
         var lab = new BfdLab(overlay) { HasIpv6Underlay = ipv6Underlay };
         try

@@ -45,6 +45,7 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_unreachable_agent_tears_down_no_forwarding() => lab.TestAsync(async () =>
     {
         using var here = await lab.First.AddPodAsync();
@@ -65,6 +66,7 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_cut_off_from_the_underlay_is_reached_again_when_it_heals() => lab.TestAsync(async () =>
     {
         using var here = await lab.First.AddPodAsync();

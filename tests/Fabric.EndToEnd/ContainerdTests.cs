@@ -91,6 +91,7 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task The_network_is_not_ready_while_status_says_that_no_pod_can_be_attached() => lab.TestAsync(async () =>
     {
         var version = await lab.Of(lab.First).VersionAsync();
@@ -145,6 +146,7 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_sandbox_outlives_its_runtime_and_its_agent_and_is_removed_after_them() => lab.TestAsync(async () =>
     {
         var runtime = lab.Of(lab.First);
@@ -163,6 +165,7 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Killed_while_sandboxes_are_made_the_agent_leaks_none_and_all_come_up() => lab.TestAsync(async () =>
     {
         const int Pods = 4, Rounds = 3;

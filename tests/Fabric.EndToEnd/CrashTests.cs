@@ -20,6 +20,7 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
     private EndToEndNode Node => lab.First;
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Killed_at_any_moment_of_an_add_nothing_is_leaked_and_a_retry_succeeds() => lab.TestAsync(async () =>
     {
         using var bystander = await Node.AddPodAsync();
@@ -39,6 +40,7 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Killed_at_any_moment_of_a_del_nothing_is_leaked_and_a_retry_succeeds() => lab.TestAsync(async () =>
     {
         using var bystander = await Node.AddPodAsync();
@@ -83,6 +85,7 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
     [InlineData("DEL", true)]
     [InlineData("ADD", false)]
     [InlineData("DEL", false)]
+    [Trait("Tier", "all")]
     public Task Killed_while_open_vswitch_does_not_answer_nothing_is_leaked(string command, bool database) => lab.TestAsync(async () =>
     {
         using var pod = Node.NewPod();

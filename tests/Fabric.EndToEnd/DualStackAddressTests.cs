@@ -10,6 +10,7 @@ public sealed class DualStackAddressLab : KubernetesLab
 }
 
 /// <summary>A Service with addresses of both families, which a client outside finds by ARP and by neighbour discovery.</summary>
+[Trait("Tier", "all")]
 public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixture<DualStackAddressLab>
 {
     private const string Address4 = "10.90.0.100", Address6 = "fd00:90::64";

@@ -49,8 +49,10 @@ public abstract class EgressLab : KubernetesLab
 
 public sealed class VxlanEgressAgentTests(VxlanEgressLab lab) : EgressAgentTests(lab), IClassFixture<VxlanEgressLab>;
 
+[Trait("Tier", "all")]
 public sealed class GeneveEgressAgentTests(GeneveEgressLab lab) : EgressAgentTests(lab), IClassFixture<GeneveEgressLab>;
 
+[Trait("Tier", "all")]
 public sealed class GreEgressAgentTests(GreEgressLab lab) : EgressAgentTests(lab), IClassFixture<GreEgressLab>;
 
 /// <summary>EgressAddress objects, from the API to the packet. Each overlay carries the key with the object's number in a field of its own.</summary>

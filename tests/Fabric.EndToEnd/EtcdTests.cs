@@ -20,9 +20,11 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_rolling_restart_of_all_agents_loses_no_packet_and_moves_no_cidr() => lab.TestAsync(() => RollingRestart.MustLoseNothingAsync(lab));
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task With_a_member_killed_pods_attach_and_a_node_joins() => lab.TestAsync(async () =>
     {
         lab.Etcd.Kill(0);
@@ -42,6 +44,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task With_all_members_gone_pods_attach_and_everything_catches_up_when_they_return() => lab.TestAsync(async () =>
     {
         using var there = await lab.Second.AddPodAsync();
@@ -70,6 +73,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_cut_off_from_etcd_serves_its_pods_and_is_up_again_when_healed() => lab.TestAsync(async () =>
     {
         using var pod = await lab.Second.AddPodAsync();

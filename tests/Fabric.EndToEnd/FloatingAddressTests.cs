@@ -126,6 +126,7 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Another_node_answers_when_Open_vSwitch_dies() => lab.TestAsync(async () =>
     {
         var broken = await ReadyAsync();
@@ -142,6 +143,7 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_that_is_cut_off_lets_go_of_the_address_by_itself() => lab.TestAsync(async () =>
     {
         var lost = await ReadyAsync();
@@ -158,6 +160,7 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_that_has_lost_only_the_API_server_hears_from_other_agents_that_the_address_has_moved() => lab.TestAsync(async () =>
     {
         var lost = await ReadyAsync();
@@ -175,6 +178,7 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_restart_of_the_agent_moves_nothing_and_a_drain_moves_the_address() => lab.TestAsync(async () =>
     {
         var first = await ReadyAsync();

@@ -180,6 +180,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Ten_interfaces_survive_the_agent_and_a_collection_of_others() => lab.TestAsync(async () =>
     {
         await CreateAsync("ten", "10.77.0.0/16");
@@ -203,6 +204,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_agent_killed_in_the_middle_of_an_ADD_leaves_what_the_DEL_takes() => lab.TestAsync(async () =>
     {
         await CreateAsync("cut", "10.78.0.0/16");
@@ -217,14 +219,13 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task The_last_release_carries_them_on_and_the_next_agent_takes_them_back() => lab.TestAsync(async () =>
     {
-        Skip.If(Shipped.ReleasedAgent is null, "no earlier agent is at hand (make upgrade FROM=REVISION builds it)");
+        Skip.If(Shipped.ReleasedAgent is null, "no earlier agent is at hand (make test-all builds it)");
         await CreateAsync("back", "10.79.0.0/16");
         using var pod = await AddAsync(lab.First, "back-1", (Nfn, """{"interface":[{"name":"back","defaultGateway":"true"}]}"""));
         using var other = await AddAsync(lab.First, "back-2", (Nfn, """{"interface":[{"name":"back"}]}"""));
-        // That release does not know the option.
-        lab.First.Options.Remove("remoting-address");
         foreach (var program in new[] { Shipped.ReleasedAgent, null })
         {
             lab.First.Program = program;

@@ -111,6 +111,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_ADD_that_died_with_the_agent_leaves_no_host_port() => lab.TestAsync(async () =>
     {
         using var pod = New("""{"hostPort": 7084, "containerPort": 80}""");

@@ -82,6 +82,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task What_somebody_deletes_comes_back_and_no_restart_of_the_agent_is_seen() => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -147,6 +148,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task While_Open_vSwitch_and_the_agent_restart_nobody_is_led_to_a_wrong_server() => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -219,6 +221,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Rules_of_kube_proxy_are_named_and_off_leaves_nothing_also_after_a_crash() => lab.TestAsync(async () =>
     {
         var node = lab.Second;

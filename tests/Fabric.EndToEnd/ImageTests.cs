@@ -12,6 +12,7 @@ public sealed class ImageLab() : EndToEndLab(0)
 }
 
 /// <summary>The image, run by containerd as k8s/fabric.yaml says: with its capabilities, mounts, environment and options.</summary>
+[Trait("Tier", "all")]
 public sealed class ImageTests(ImageLab lab) : IClassFixture<ImageLab>
 {
     /// <summary>What containerd puts before an image's name where that has none.</summary>

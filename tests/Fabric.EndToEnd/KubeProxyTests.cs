@@ -7,6 +7,7 @@ public sealed class KubeProxyLab() : EgressLab("vxlan")
     protected override string? Missing => base.Missing ?? LabKubernetes.MissingWith("kube-proxy");
 }
 
+[Trait("Tier", "all")]
 public sealed class KubeProxyIptablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "iptables"), IClassFixture<KubeProxyLab>;
 
 public sealed class KubeProxyNftablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "nftables"), IClassFixture<KubeProxyLab>;

@@ -15,6 +15,7 @@ public sealed class KubeletServiceLab : KubeletLab
 /// writes the EndpointSlices.
 /// </summary>
 [Collection(KubeletLab.Users)]
+[Trait("Tier", "all")]
 public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<KubeletServiceLab>
 {
     private const string Balancer = "10.90.0.100", Egress = "10.90.0.101";

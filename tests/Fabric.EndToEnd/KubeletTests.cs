@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>k8s/fabric.yaml on a cluster with real kubelets.</summary>
 [Collection(KubeletLab.Users)]
+[Trait("Tier", "all")]
 public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);

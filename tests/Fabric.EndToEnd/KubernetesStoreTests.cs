@@ -8,6 +8,7 @@ public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true,
     ("pod-cidr-source", "kubernetes"), ("bridge-marker", "on"), ("bridge-marker-capacity", "7"));
 
 /// <summary>Agents whose cluster's journal and leases are in the Kubernetes API.</summary>
+[Trait("Tier", "all")]
 public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture<KubernetesStoreLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);

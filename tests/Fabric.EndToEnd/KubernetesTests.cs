@@ -24,6 +24,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Tunnels_move_to_the_address_that_a_node_object_gets_after_the_agents_start() => lab.TestAsync(async () =>
     {
         const string Later = "10.90.0.177";
@@ -74,6 +75,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
         }, "each node's NodeNetwork", Long));
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Kubectl_shows_that_an_agent_is_dead_until_it_lives_again() => lab.TestAsync(async () =>
     {
         var node = lab.Third;
@@ -87,6 +89,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_whose_object_is_deleted_is_removed_and_comes_back_with_the_next_object() => lab.TestAsync(async () =>
     {
         var left = lab.NewNode();
@@ -112,6 +115,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_pod_that_lost_its_network_by_an_uninstallation_is_named_by_the_next_agent_until_it_is_deleted() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();
@@ -137,6 +141,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_agent_that_starts_while_the_api_is_away_is_a_member_again_and_attaches_from_its_journal() => lab.TestAsync(async () =>
     {
         var node = lab.Second;

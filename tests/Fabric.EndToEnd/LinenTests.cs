@@ -43,6 +43,7 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Tunnels_follow_the_clusters_members_and_what_others_undo_is_back() => lab.TestAsync(async () =>
     {
         using var pod = new LinenPod(lab.First, 1);
@@ -106,6 +107,7 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Pods_with_addresses_of_the_cluster_keep_their_gateway_when_the_agent_starts_and_status_says_so() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();

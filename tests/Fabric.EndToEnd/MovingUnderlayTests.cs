@@ -15,6 +15,7 @@ public sealed class MovingLab() : EndToEndLab(2)
     public static void AddDefaultRoute(EndToEndNode node) => node.Namespace.Ip("route", "add", "default", "via", "10.90.0.254");
 }
 
+[Trait("Tier", "all")]
 public sealed class MovingUnderlayTests(MovingLab lab) : IClassFixture<MovingLab>
 {
     private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(60);

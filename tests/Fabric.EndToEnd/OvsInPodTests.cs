@@ -30,6 +30,7 @@ public sealed class OvsInPodLab : KubeletLab
 
 /// <summary>The manifests that bring Open vSwitch along, on a cluster with real kubelets.</summary>
 [Collection(KubeletLab.Users)]
+[Trait("Tier", "all")]
 public sealed class OvsInPodTests(OvsInPodLab lab) : IClassFixture<OvsInPodLab>
 {
     private static readonly TimeSpan Restart = TimeSpan.FromSeconds(90);

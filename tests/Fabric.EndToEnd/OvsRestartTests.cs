@@ -33,6 +33,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task While_ovs_vswitchd_is_down_calls_are_answered_soon_and_DEL_is_carried_out_when_it_is_back() => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -122,6 +123,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_clash_of_the_overlay_port_is_refused_at_start_naming_bridge_and_port() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();

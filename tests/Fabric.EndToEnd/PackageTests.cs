@@ -9,6 +9,7 @@ public sealed class PackageLab() : EndToEndLab(0)
 }
 
 /// <summary>The Debian package, installed by dpkg on a machine without .NET.</summary>
+[Trait("Tier", "all")]
 public sealed class PackageTests(PackageLab lab) : IClassFixture<PackageLab>
 {
     [SkippableFact]

@@ -40,6 +40,7 @@ public sealed class PastLab() : EndToEndLab(2, ("audit-interval", "1s"))
 }
 
 /// <summary>Whatever happens to a node, its journal tells afterwards what was on the bridge, or that it does not know.</summary>
+[Trait("Tier", "all")]
 public sealed class PastTests(PastLab lab, ITestOutputHelper output) : IClassFixture<PastLab>
 {
     private const int Seed = 20;

@@ -104,6 +104,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_interface_with_the_nodes_own_address_keeps_it_beside_the_pods_vlan() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();
@@ -142,6 +143,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_interface_that_gets_an_address_of_the_node_later_is_given_back() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();
@@ -160,6 +162,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Behind_a_bridge_of_the_users_node_and_pods_share_an_interface() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();

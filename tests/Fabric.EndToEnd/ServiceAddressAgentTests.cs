@@ -3,6 +3,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Services of type LoadBalancer without any other load balancer, asked from outside.</summary>
+[Trait("Tier", "all")]
 public sealed class ServiceAddressAgentTests(HostServiceLab lab) : IClassFixture<HostServiceLab>
 {
     private const string Address = "192.0.2.65";

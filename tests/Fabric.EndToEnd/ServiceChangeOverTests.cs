@@ -5,6 +5,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>A cluster changes over from kube-proxy to the agents, and back.</summary>
+[Trait("Tier", "all")]
 public sealed class ServiceChangeOverTests(ServiceAgentLab lab) : IClassFixture<ServiceAgentLab>
 {
     /// <summary>So many that not all get the same of two endpoints by chance.</summary>

@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 
 public sealed class NftablesServiceTests(NftablesServiceLab lab) : ServiceTests(lab), IClassFixture<NftablesServiceLab>;
 
+[Trait("Tier", "all")]
 public sealed class IptablesNftServiceTests(IptablesNftServiceLab lab) : ServiceTests(lab), IClassFixture<IptablesNftServiceLab>
 {
     private readonly IptablesNftServiceLab _lab = lab;
@@ -32,6 +33,7 @@ public sealed class IptablesNftServiceTests(IptablesNftServiceLab lab) : Service
     private void Iptables(params string[] arguments) => _lab.First.Namespace.Run(["iptables-nft", .. arguments]);
 }
 
+[Trait("Tier", "all")]
 public sealed class IptablesLegacyServiceTests(IptablesLegacyServiceLab lab) : ServiceTests(lab), IClassFixture<IptablesLegacyServiceLab>;
 
 /// <summary>

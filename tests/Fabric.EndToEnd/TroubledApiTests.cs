@@ -20,6 +20,7 @@ public sealed class TroubledApiLab() : KubernetesLab(3, isStore: true)
 }
 
 /// <summary>What real agents make of an API server that forgets, breaks off, restarts, refuses, and has other clients.</summary>
+[Trait("Tier", "all")]
 public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<TroubledApiLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);

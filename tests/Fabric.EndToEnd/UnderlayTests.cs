@@ -4,6 +4,7 @@ namespace Fabric.EndToEnd;
 
 public sealed class UnderlayLab() : EndToEndLab(2);
 
+[Trait("Tier", "all")]
 public sealed class UnderlayTests(UnderlayLab lab) : IClassFixture<UnderlayLab>
 {
     [SkippableFact]

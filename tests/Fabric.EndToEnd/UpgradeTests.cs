@@ -5,31 +5,45 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-public sealed class UpgradeLab() : EndToEndLab(3, ("remoting-address", ""))
+/// <summary>Three nodes that begin with an earlier agent.</summary>
+public abstract class EarlierAgentLab(string? program) : EndToEndLab(3, ("remoting-address", ""))
 {
-    protected override string? Missing =>
-        base.Missing ?? (Shipped.ReleasedAgent is null ? "no earlier agent is at hand (make upgrade FROM=REVISION builds it)" : null);
+    protected override string? Missing => base.Missing ?? (program is null ? "no earlier agent is at hand (make test-all builds it)" : null);
 
-    protected override void Prepare(EndToEndNode node) => node.Program = Shipped.ReleasedAgent;
+    protected override void Prepare(EndToEndNode node) => node.Program = program;
+
+    public async Task UpgradeRollBackAndUpgradeAsync()
+    {
+        foreach (var next in new[] { null, program, null })
+        {
+            await RollingRestart.MustLoseNothingAsync(this, node => node.Program = next);
+            await NodeAdmin.WaitForSingletonsAsync(Nodes);
+            using var pod = await First.AddPodAsync();
+            (await pod.DelAsync()).MustSucceed();
+        }
+    }
 }
 
-/// <summary>
-/// From an earlier release to this one and back: no packet is lost, no pod CIDR moves, and one node runs the singletons. And there for good: the earlier
-/// release refuses what it can't read.
-/// </summary>
+public sealed class UpgradeLab() : EarlierAgentLab(Shipped.ReleasedAgent);
+
+public sealed class FinalUpgradeLab() : EarlierAgentLab(Shipped.OlderFormatAgent);
+
+/// <summary>From an earlier release to this one and back: no packet is lost, no pod CIDR moves, and one node runs the singletons.</summary>
+[Trait("Tier", "all")]
 public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
 {
     [SkippableFact]
-    public Task Node_by_node_there_and_back_loses_nothing() => lab.TestAsync(async () =>
+    public Task Node_by_node_there_and_back_loses_nothing() => lab.TestAsync(lab.UpgradeRollBackAndUpgradeAsync);
+}
+
+/// <summary>An upgrade to a new format of journals can be rolled back until it is final. After that the earlier agent refuses what it can't read.</summary>
+[Trait("Tier", "all")]
+public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<FinalUpgradeLab>
+{
+    [SkippableFact]
+    public Task The_earlier_agent_runs_until_the_upgrade_is_final() => lab.TestAsync(async () =>
     {
-        foreach (var program in new[] { null, Shipped.ReleasedAgent })
-        {
-            await RollingRestart.MustLoseNothingAsync(lab, node => node.Program = program);
-            await NodeAdmin.WaitForSingletonsAsync(lab.Nodes);
-            using var pod = await lab.First.AddPodAsync();
-            (await pod.DelAsync()).MustSucceed();
-        }
-        await RollingRestart.MustLoseNothingAsync(lab, node => node.Program = null);
+        await lab.UpgradeRollBackAndUpgradeAsync();
         await MustBecomeFinalAsync();
         var last = lab.Nodes[^1];
         using var kept = await last.AddPodAsync();
@@ -65,7 +79,7 @@ public sealed class UpgradeTests(UpgradeLab lab) : IClassFixture<UpgradeLab>
     private static async Task MustRefuseAsync(EndToEndNode node)
     {
         Assert.Equal(0, node.Agent!.Terminate());
-        node.Program = Shipped.ReleasedAgent;
+        node.Program = Shipped.OlderFormatAgent;
         node.Launch();
         await LabWait.UntilAsync(() => Task.FromResult(node.Agent.HasExited), "the earlier release gives up", TimeSpan.FromSeconds(60));
         Assert.Contains($"use a version that reads format {FormatLevel.Newest}", node.Log, StringComparison.Ordinal);

@@ -41,6 +41,7 @@ public sealed class VSwitchConfigMapLab() : ChangingOverLab(("cluster-cidr", "")
     }
 }
 
+[Trait("Tier", "all")]
 public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixture<VSwitchConfigMapLab>
 {
     [SkippableFact]

@@ -113,6 +113,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_whose_journal_is_lost_keeps_its_pods_on_their_networks() => lab.TestAsync(async () =>
     {
         await CreateAsync("violet", "10.4.0.0/24");
@@ -138,6 +139,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task With_the_store_unreachable_pods_attach_to_a_network_whose_block_the_node_has() => lab.TestAsync(async () =>
     {
         Skip.If(!File.Exists("/usr/bin/python3"), "python3, which locks the store, is not installed");

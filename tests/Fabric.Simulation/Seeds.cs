@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.ExceptionServices;
 using System.Text;
+using Fabric.Messages.Tests;
 using Xunit.Sdk;
 
 namespace Fabric.Simulation;
@@ -28,7 +29,7 @@ public static class Seeds
             return;
         }
         var first = Number("FABRIC_FIRST_SEED") ?? 1;
-        var count = Number("FABRIC_SEEDS") ?? (ulong)seeds;
+        var count = Number("FABRIC_SEEDS") ?? (ulong)TestTier.Cases(seeds);
         for (var seed = first; seed < first + count && (seed == first || !IsOver()); seed++)
             RunSeed(test, project, seed, seed - first, scenario);
     }
@@ -49,7 +50,7 @@ public static class Seeds
             return;
         }
         var first = (Number("FABRIC_FIRST_SEED") ?? 1) - 1;
-        var count = Number("FABRIC_SEEDS") ?? (ulong)seeds;
+        var count = Number("FABRIC_SEEDS") ?? (ulong)TestTier.Cases(seeds);
         // Each scenario plays one seed at least, however short the time.
         var next = first + count * (ulong)part / (ulong)parts;
         var end = first + count * (ulong)(part + 1) / (ulong)parts;

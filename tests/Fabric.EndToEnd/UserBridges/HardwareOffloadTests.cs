@@ -98,6 +98,7 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_agent_that_is_killed_while_it_attaches_loses_no_function() => lab.TestAsync(async () =>
     {
         var function = lab.NewFunction();

@@ -1,4 +1,5 @@
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
@@ -19,7 +20,7 @@ public sealed class VerdictsTests
     [Fact]
     public async Task The_planted_cause_is_found_in_each_of_a_hundred_histories()
     {
-        for (var seed = 1; seed <= Histories; seed++)
+        for (var seed = 1; seed <= TestTier.Cases(Histories); seed++)
         {
             var random = new Random(seed);
             await using var world = await World.MakeAsync(random);

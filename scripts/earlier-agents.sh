@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# earlier-agents.sh [REVISION]: builds the earlier agents that the upgrade tests run, and prints the variables that name them.
+#
+#   RELEASED_AGENT        the agent of REVISION; by default, of the last release
+#   OLDER_FORMAT_AGENT    an agent that can't read the newest journal format: the same one, or else the last one before that format
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+. scripts/step.sh
+
+last_release=1709fa84
+format_file=src/Fabric.Messages/FormatLevel.cs
+
+commit_of() {
+  git rev-parse --verify --quiet "$1^{commit}" || {
+    echo "$1 is no revision of this repository (in a shallow clone: git fetch --unshallow)" >&2
+    return 2
+  }
+}
+
+newest_format() { sed -n 's/.* Newest = \([0-9]*\);/\1/p'; }
+
+# build_agent COMMIT: builds out/released/COMMIT/fabric-node, unless it exists.
+build_agent() (
+  if [ -x "out/released/$1/fabric-node" ]; then exit 0; fi
+  tree=$(mktemp -d)
+  trap 'rm -rf "$tree"' EXIT
+  git archive "$1" | tar -x -C "$tree"
+  step "building the agent of ${1:0:8}" make -C "$tree" RunAnalyzers=false out/fabric-node >&2
+  install -D -m 755 "$tree/out/fabric-node" "out/released/$1/fabric-node"
+)
+
+released=$(commit_of "${1:-$last_release}")
+older=$released
+if [ "$(git show "$released:$format_file" 2>/dev/null | newest_format)" = "$(newest_format <"$format_file")" ]; then
+  older=$(commit_of "$(git log -1 --format=%H -G' Newest = ' "$released" -- "$format_file")^")
+fi
+build_agent "$released"
+build_agent "$older"
+echo "RELEASED_AGENT=$PWD/out/released/$released/fabric-node"
+echo "OLDER_FORMAT_AGENT=$PWD/out/released/$older/fabric-node"
