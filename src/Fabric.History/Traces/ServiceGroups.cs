@@ -68,7 +68,7 @@ public static class ServiceGroups
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend)
     {
         ArgumentNullException.ThrowIfNull(frontend);
-        return PoliciesOf(frontend).SelectMany(policy => Of(IdOf(frontend, policy), Choices(frontend, policy)));
+        return PoliciesOf(frontend).SelectMany(policy => Of(frontend, IdOf(frontend, policy), Choices(frontend, policy)));
     }
 
     /// <summary>Translates a new connection to an endpoint.</summary>
@@ -104,7 +104,7 @@ public static class ServiceGroups
                 [FlowAction.Load(KeptEndpoint, e.Number), FlowAction.Resubmit((byte)PipelineTable.EndpointDnat)]))];
     }
 
-    private static IEnumerable<GroupDescription> Of(uint id, ImmutableArray<ActionList> choices)
+    private static IEnumerable<GroupDescription> Of(ServiceFrontend frontend, uint id, ImmutableArray<ActionList> choices)
     {
         if (choices.Length <= MostBuckets)
             return [Group(id, choices)];
@@ -112,13 +112,26 @@ public static class ServiceGroups
         int First(int part) => choices.Length * part / parts;
         var groups = Enumerable.Range(0, parts).Select(part => Group(id | (uint)(part + 1) << PartBits, choices[First(part)..First(part + 1)])).ToArray();
         return [.. groups, Group(id, [.. groups.Select(part => ActionList.Create([FlowAction.Group(part.Id)]))])];
+
+        GroupDescription Group(uint number, ImmutableArray<ActionList> among) =>
+            frontend.AffinitySeconds == 0 ? ByConnection(number, among) : ByClient(number, among, frontend.IsV6);
     }
+
+    /// <summary>
+    /// A group that chooses by the client's address. The flow that Open vSwitch learns from a client's first connection reaches the datapath only after
+    /// revalidation, so the connections that follow at once pass the group too, and must get the same endpoint.
+    /// </summary>
+    private static GroupDescription ByClient(uint id, ImmutableArray<ActionList> choices, bool isV6) =>
+        new(id, GroupType.Select, [.. choices.Select((actions, i) => new GroupBucket((uint)i, 1, null, null, actions))])
+        {
+            Selection = GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
+        };
 
     /// <summary>
     /// A group that chooses each with the same probability, or nearly. Open vSwitch shares out the next higher power of two of hash values. So of 12 buckets
     /// with equal weights, four would get two of 16 and the others one. A further bucket of a small weight makes it share out more of them.
     /// </summary>
-    private static GroupDescription Group(uint id, ImmutableArray<ActionList> choices)
+    private static GroupDescription ByConnection(uint id, ImmutableArray<ActionList> choices)
     {
         var isEven = BitOperations.IsPow2(choices.Length);
         var weight = isEven ? 1 : Math.Max(2, (HashValues - 1) / choices.Length);

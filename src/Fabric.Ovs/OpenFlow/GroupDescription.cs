@@ -7,19 +7,24 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>A group as the switch describes it (ofp_group_desc; OpenFlow 1.5.1, 7.3.5.9).</summary>
 public sealed record GroupDescription(uint Id, GroupType Type, ImmutableArray<GroupBucket> Buckets)
 {
-    /// <summary>The line of <c>ovs-ofctl --no-names dump-groups</c>, without how a select group hashes.</summary>
+    /// <summary>How a select group chooses its bucket; null: by the switch's default.</summary>
+    public GroupSelection? Selection { get; init; }
+
+    /// <summary>The line of <c>ovs-ofctl --no-names dump-groups</c>.</summary>
     public override string ToString()
     {
         var s = new StringBuilder();
         s.Append(CultureInfo.InvariantCulture, $"group_id={Id},type={TypeName}");
+        if (Selection is not null)
+            s.Append(',').Append(Selection);
         foreach (var bucket in Buckets)
             bucket.AppendTo(s, Type);
         return s.ToString();
     }
 
-    /// <summary>Whether type, number and buckets are the same.</summary>
+    /// <summary>Whether type, number, selection and buckets are the same.</summary>
     public bool Equals(GroupDescription? other) =>
-        other is not null && (Id, Type) == (other.Id, other.Type) && Buckets.AsSpan().SequenceEqual(other.Buckets.AsSpan());
+        other is not null && (Id, Type, Selection) == (other.Id, other.Type, other.Selection) && Buckets.AsSpan().SequenceEqual(other.Buckets.AsSpan());
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Id, Type, Buckets.Length);

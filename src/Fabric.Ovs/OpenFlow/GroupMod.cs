@@ -21,11 +21,12 @@ public sealed record GroupMod(GroupModCommand Command, GroupDescription Group) :
 
     internal override bool IsDeletion => Command == GroupModCommand.Delete;
 
-    /// <summary>The bytes of its buckets.</summary>
+    /// <summary>The bytes of its buckets and properties.</summary>
     internal int MeasureBuckets()
     {
         using var w = new WireWriter();
         foreach (var bucket in Group.Buckets) bucket.WriteTo(w);
+        Group.Selection?.WriteTo(w);
         return w.Length;
     }
 

@@ -21,7 +21,10 @@ internal static class GroupReader
             var buckets = r.U16();
             if (length < HeaderLength + buckets || length > body.Length)
                 throw OpenFlowException.Malformed($"group description of length {length}");
-            into.Add(new GroupDescription(id, type, ReadBuckets(body.Slice(HeaderLength, buckets))));
+            into.Add(new GroupDescription(id, type, ReadBuckets(body.Slice(HeaderLength, buckets)))
+            {
+                Selection = GroupSelection.Read(body[(HeaderLength + buckets)..length]),
+            });
             body = body[length..];
         }
     }

@@ -148,6 +148,7 @@ internal static class MessageWriter
         var buckets = w.Length;
         foreach (var bucket in mod.Group.Buckets) bucket.WriteTo(w);
         w.SetU16(length, w.Length - buckets);
+        mod.Group.Selection?.WriteTo(w);
         End(w, start);
     }
 

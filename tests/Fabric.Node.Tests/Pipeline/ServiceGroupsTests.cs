@@ -60,6 +60,13 @@ public sealed class ServiceGroupsTests
         Assert.All(all[..^1], part => Assert.InRange(part.Buckets.Length, 257, 521));
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(1200)]
+    public void With_session_affinity_every_group_chooses_by_the_clients_address_with_a_basis_of_its_own(int endpoints) => Assert.All(
+        ServiceGroups.For(Frontend(endpoints) with { AffinitySeconds = 60 }),
+        group => Assert.Equal(GroupSelection.Hash(group.Id, OxmField.IpSrc), group.Selection));
+
     [Fact]
     public void An_endpoints_number_does_not_depend_on_the_others()
     {
