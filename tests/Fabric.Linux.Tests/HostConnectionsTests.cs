@@ -78,6 +78,28 @@ public sealed class HostConnectionsTests
         Assert.Single(Known(host));
     }
 
+    [SkippableTheory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void An_address_is_forgotten_in_the_named_zone_alone_also_among_many(int further)
+    {
+        using var host = Host();
+        host.Exec("nft", "add rule ip t raw udp dport { 7, 8 } ct zone set 4011; add rule ip t raw udp dport 9 ct zone set 2");
+        Send(host, Pod, Other, 6);
+        Send(host, Pod, Other, 7);
+        Send(host, Other, Pod, 8);
+        Send(host, Other, Other, 8);
+        Send(host, Pod, Other, 9);
+        using var connections = HostConnections.OpenIn(host.Handle);
+
+        var count = connections.ForgetInZones(
+            [(4011, IPAddress.Parse(Pod)), .. Enumerable.Range(1, further).Select(i => ((ushort)4011, IPAddress.Parse($"10.1.0.{i}")))]);
+
+        Assert.Equal(2, count);
+        Assert.DoesNotContain(Known(host), line => line.Contains("zone=4011", StringComparison.Ordinal) && line.Contains($"={Pod} ", StringComparison.Ordinal));
+        Assert.Equal(3, Known(host).Length);
+    }
+
     /// <summary>A host that tracks connections and translates a Service's address to the pod's, as kube-proxy does.</summary>
     private static ScratchNamespace Host()
     {

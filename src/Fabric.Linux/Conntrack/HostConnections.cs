@@ -1,24 +1,20 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
-using Fabric.Linux.Interop;
 using Fabric.Linux.Netlink;
 
 namespace Fabric.Linux.Conntrack;
 
-/// <summary>The connections in a namespace's own conntrack zone (0), where the host's NAT keeps its translations.</summary>
+/// <summary>The kernel's conntrack table of a namespace.</summary>
 /// <remarks>
-/// Uses nfnetlink directly (linux/netfilter/nfnetlink_conntrack.h). Other zones are left alone: they belong to Open vSwitch, whose kernel datapath
-/// shares the table. Each search reads the whole table, so it takes milliseconds even if there are few connections. Thread-safe.
+/// The host's NAT keeps its translations in zone 0. Other zones belong to the kernel datapath of Open vSwitch, and only the methods that take zones or
+/// whole entries touch them. Each search reads the whole table, so it takes milliseconds even if there are few connections. Thread-safe.
 /// </remarks>
-public sealed partial class HostConnections : IDisposable
+public sealed class HostConnections : IDisposable
 {
-    private const ushort Subsystem = 1 << 8, Get = Subsystem | 1, DeleteOne = Subsystem | 2;
-    private const ushort Original = 1, Reply = 2, Id = 12, Zone = 18, Filter = 25;
-    private const ushort TupleIp = 1, SourceV4 = 1, SourceV6 = 3;
-    private const uint FilterBySource = 1;
-    private const int HeaderLength = 4;
+    private const byte Udp = 17;
+
+    /// <summary>Up to this number of addresses, two passes in the kernel for each cost less than one that copies every entry out.</summary>
+    private const int MaxFilteredAddresses = 3;
 
     private readonly NetlinkSocket _socket;
 
@@ -37,138 +33,94 @@ public sealed partial class HostConnections : IDisposable
     /// </summary>
     /// <returns>How many there were.</returns>
     /// <exception cref="NetlinkException">The kernel lacks nf_conntrack_netlink, or refused.</exception>
-    public int Forget(IPAddress address)
+    public int Forget(IPAddress address) => ForgetInZones([(0, address)]);
+
+    /// <summary>Deletes the connections of several addresses, each in its zone.</summary>
+    /// <inheritdoc cref="Forget"/>
+    public int ForgetInZones(IReadOnlyCollection<(ushort Zone, IPAddress Address)> addresses)
     {
-        var found = new[] { Original, Reply }.SelectMany(direction => _socket.List(
-            $"list connections of {address}", Get, w => WriteFilter(w, direction, address), body => Parse(body, direction, address))).ToList();
-        return Delete($"forget a connection of {address}", new Header { Family = FamilyOf(address) }, found);
+        ArgumentNullException.ThrowIfNull(addresses);
+        var wanted = addresses.ToHashSet();
+        var count = 0;
+        foreach (var family in addresses.Select(a => a.Address).Distinct().GroupBy(a => a.AddressFamily))
+        {
+            // No filter for IPv6: the kernel (6.18) inverts the comparison, and lists all connections except the wanted ones.
+            if (family.Key == AddressFamily.InterNetworkV6 || family.Count() > MaxFilteredAddresses)
+            {
+                count += ForgetWhere(family.Key, Matches);
+                continue;
+            }
+            foreach (var address in family)
+            {
+                foreach (var direction in (ushort[])[ConntrackMessage.Original, ConntrackMessage.Reply])
+                    count += Delete(family.Key, writer => ConntrackMessage.WriteList(writer, direction, address), Matches);
+            }
+        }
+        return count;
+
+        bool Matches(ConntrackEntry entry) => wanted.Contains((entry.Zone, entry.Original.Source)) || wanted.Contains((entry.Zone, entry.Reply.Source));
     }
 
     /// <summary>Deletes the connections of others that leave this host under an address, so that they get another translation or none.</summary>
-    /// <returns>How many there were.</returns>
-    /// <exception cref="NetlinkException">The kernel lacks nf_conntrack_netlink, or refused.</exception>
+    /// <inheritdoc cref="Forget"/>
     public int ForgetTranslatedTo(IPAddress address)
     {
-        var header = new Header { Family = FamilyOf(address) };
-        var found = _socket.List($"list connections that leave under {address}", Get, w => w.Put(header), body => ParseTranslated(body, address));
-        return Delete($"forget a connection that leaves under {address}", header, found);
+        ArgumentNullException.ThrowIfNull(address);
+        return ForgetWhere(address.AddressFamily, e => e.Zone == 0 && address.Equals(e.Reply.Destination) && !address.Equals(e.Original.Source));
     }
 
-    private static Connection? ParseTranslated(ReadOnlySpan<byte> body, IPAddress address)
+    /// <summary>
+    /// Deletes the UDP connections to a port whose datagrams go elsewhere than a new translation says. A sender that never stops would otherwise keep
+    /// the old translation for ever.
+    /// </summary>
+    /// <param name="port">The port that the sender asks for.</param>
+    /// <param name="isStale">Decides by the address that the sender asks for, and by the one that answers.</param>
+    /// <inheritdoc cref="Forget"/>
+    public int ForgetDatagrams(int port, Func<IPAddress, IPAddress, bool> isStale)
     {
-        ReadOnlySpan<byte> tuple = [], id = [];
-        var (isIts, zone) = (false, 0);
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
-        while (attributes.Next())
-        {
-            switch (attributes.Type)
-            {
-                case Original:
-                    tuple = attributes.Value;
-                    if (address.Equals(EndsOf(attributes.Nested()).Source))
-                        return null;
-                    break;
-                case Reply: isIts = address.Equals(EndsOf(attributes.Nested()).Destination); break;
-                case Id: id = attributes.Value; break;
-                case Zone: zone = BinaryPrimitives.ReadUInt16BigEndian(attributes.Value); break;
-            }
-        }
-        return isIts && zone == 0 ? new Connection(tuple.ToArray(), id.ToArray()) : null;
+        ArgumentNullException.ThrowIfNull(isStale);
+        return ForgetDatagrams((asked, answering) => asked.Port == port && isStale(asked.Address, answering));
     }
 
-    private int Delete(string operation, Header header, List<Connection> found)
+    /// <summary>The same for whatever port.</summary>
+    /// <param name="isStale">Decides by where the sender sends to, and by the address that answers.</param>
+    /// <inheritdoc cref="Forget"/>
+    public int ForgetDatagrams(Func<IPEndPoint, IPAddress, bool> isStale)
     {
+        ArgumentNullException.ThrowIfNull(isStale);
+        return ForgetWhere(AddressFamily.InterNetwork, Matches) + ForgetWhere(AddressFamily.InterNetworkV6, Matches);
+
+        bool Matches(ConntrackEntry entry) => entry is { Zone: 0, Protocol: Udp, Original: { DestinationPort: not 0 } asked }
+            && isStale(new IPEndPoint(asked.Destination, asked.DestinationPort), entry.Reply.Source);
+    }
+
+    /// <summary>Deletes the matching connections of a family, in whatever zone.</summary>
+    /// <inheritdoc cref="Forget"/>
+    public int ForgetWhere(AddressFamily family, Func<ConntrackEntry, bool> matches)
+    {
+        ArgumentNullException.ThrowIfNull(matches);
+        return Delete(family, writer => ConntrackMessage.WriteList(writer, family), matches);
+    }
+
+    /// <summary>Closes the socket.</summary>
+    public void Dispose() => _socket.Dispose();
+
+    private int Delete(AddressFamily family, Action<NetlinkWriter> list, Func<ConntrackEntry, bool> matches)
+    {
+        var found = _socket.List("list conntrack entries", ConntrackMessage.Get, list, body => ConntrackMessage.Select(body, matches));
+        if (found.Count == 0)
+            return 0;
         var batch = new NetlinkBatch();
-        foreach (var connection in found)
-        {
-            var writer = batch.Add(DeleteOne, 0, operation);
-            writer.Put(header);
-            writer.Attribute(Original | NetlinkWriter.Nested, connection.Tuple);
-            // The id selects exactly this connection, not a later one with the same ends.
-            writer.Attribute(Id, connection.Id);
-        }
+        foreach (var key in found)
+            ConntrackMessage.WriteDelete(batch.Add(ConntrackMessage.Delete, 0, "delete a conntrack entry"), family, key);
         try
         {
-            if (found.Count > 0)
-                _socket.Execute(batch);
+            _socket.Execute(batch);
         }
         catch (NetlinkException exception) when (exception.IsNotFound)
         {
             // One connection ended by itself after it was listed. The others were deleted all the same.
         }
         return found.Count;
-    }
-
-    /// <summary>Closes the socket.</summary>
-    public void Dispose() => _socket.Dispose();
-
-    private static void WriteFilter(NetlinkWriter writer, ushort direction, IPAddress address)
-    {
-        writer.Put(new Header { Family = FamilyOf(address) });
-        // Send no filter for IPv6: the kernel (6.18) inverts the comparison, and lists all connections except the wanted ones.
-        if (address.AddressFamily == AddressFamily.InterNetworkV6)
-            return;
-        var tuple = writer.BeginNest(direction);
-        var ip = writer.BeginNest(TupleIp);
-        writer.Address(SourceOf(address), address);
-        writer.EndNest(ip);
-        writer.EndNest(tuple);
-        var filter = writer.BeginNest(Filter);
-        writer.U32(Original, direction == Original ? FilterBySource : 0);
-        writer.U32(Reply, direction == Reply ? FilterBySource : 0);
-        writer.EndNest(filter);
-    }
-
-    /// <summary>Checks each connection, because the list may be unfiltered: for IPv6, and from kernels before 5.8.</summary>
-    private static Connection? Parse(ReadOnlySpan<byte> body, ushort direction, IPAddress address)
-    {
-        ReadOnlySpan<byte> tuple = [], id = [];
-        var (isIts, zone) = (false, 0);
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
-        while (attributes.Next())
-        {
-            if (attributes.Type == direction)
-                isIts = SourceIn(attributes.Nested(), SourceOf(address)) is { } source && source.Equals(address);
-            switch (attributes.Type)
-            {
-                case Original: tuple = attributes.Value; break;
-                case Id: id = attributes.Value; break;
-                case Zone: zone = BinaryPrimitives.ReadUInt16BigEndian(attributes.Value); break;
-            }
-        }
-        return isIts && zone == 0 ? new Connection(tuple.ToArray(), id.ToArray()) : null;
-    }
-
-    private static IPAddress? SourceIn(NetlinkAttributes tuple, ushort source)
-    {
-        while (tuple.Next())
-        {
-            if (tuple.Type != TupleIp)
-                continue;
-            var ip = tuple.Nested();
-            while (ip.Next())
-            {
-                if (ip.Type == source)
-                    return ip.Address();
-            }
-        }
-        return null;
-    }
-
-    private static byte FamilyOf(IPAddress address) =>
-        (byte)(address.AddressFamily == AddressFamily.InterNetworkV6 ? Libc.AfInet6 : Libc.AfInet);
-
-    private static ushort SourceOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? SourceV6 : SourceV4;
-
-    /// <param name="Tuple">The original direction, as the kernel writes it.</param>
-    private sealed record Connection(byte[] Tuple, byte[] Id);
-
-    /// <summary><c>struct nfgenmsg</c>.</summary>
-    [StructLayout(LayoutKind.Sequential)]
-    private struct Header
-    {
-        public byte Family;
-        public byte Version;
-        public ushort Resource;
     }
 }
