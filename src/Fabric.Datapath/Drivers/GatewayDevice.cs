@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
@@ -14,7 +15,8 @@ namespace Fabric.Datapath.Drivers;
 /// The node's own end of the bridge in the kernel: gateway and host identity, routes to all pods, kernel settings, nft rules
 /// (docs/architecture.md, node identity and gateway device).
 /// </summary>
-internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, Action<SysctlChange>? changing) : IDisposable
+internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? changing)
+    : IDisposable
 {
     /// <summary>RTPROT_KERNEL (linux/rtnetlink.h).</summary>
     private const byte FromAddress = 2;
@@ -58,6 +60,9 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         foreach (var family in families)
             Routes(request, plan, family, link, changes);
         Ruleset(request, plan, changes);
+        // After the rules, which load the conntrack module.
+        if (request.ServiceMappings is not null)
+            _settings.SizeConntrack(request.MinConntrackEntries, changes);
         var servedBefore = there.Any(r => r.LinkIndex == link.Index && GatewayPlan.DestinationOf(r) is var to && to == ServicePortal.Link(to.IsV6));
         _datagrams.Settle(request, servedBefore);
         return new GatewayMade(changes.ToImmutable(), [.. plan.Others.Select(Text)]);
@@ -157,6 +162,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
             HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToNet()).FirstOrDefault(),
             OverlayUdpPort = request.Overlay == OverlayKind.Gre ? null : request.OverlayPort,
             Vteps = [.. request.Vteps.Select(v => v.ToNet())],
+            KernelDatapath = isUserspace ? null : new NodeKernelDatapath(ConntrackLayout.HostReplyMark),
             PortMappings = [.. request.HostPorts.Select(MappingOf)],
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
             OthersNetworks = [.. plan.Lans.Select(ToNetwork)],

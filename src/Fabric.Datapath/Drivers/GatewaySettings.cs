@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Net.Sockets;
 using Fabric.Linux;
 using Fabric.Linux.Route;
@@ -13,6 +14,8 @@ internal sealed class GatewaySettings(RouteNetlink host, Sysctl sysctl, Action<S
 
     /// <summary>RTPROT_RA (linux/rtnetlink.h).</summary>
     private const byte FromAdvertisement = 9;
+
+    private readonly HashSet<string> _readOnly = [];
 
     /// <param name="changes">Receives a sentence for each change.</param>
     public void Apply(string gateway, bool hasV6, ImmutableArray<string>.Builder changes)
@@ -29,6 +32,37 @@ internal sealed class GatewaySettings(RouteNetlink host, Sysctl sysctl, Action<S
         Set($"{V6}/{gateway}/addr_gen_mode", "1", changes);
         KeepRouters(changes);
         Set($"{V6}/all/forwarding", "1", changes);
+    }
+
+    /// <summary>Sets the size and timeouts of the conntrack table, which is kube-proxy's job where it runs. An operator's values stay.</summary>
+    public void SizeConntrack(int minEntries, ImmutableArray<string>.Builder changes)
+    {
+        if (minEntries == 0)
+            return;
+        // A limit of 0 is none.
+        Adjust("max", minEntries, now => now != 0 && now < minEntries);
+        Adjust("buckets", minEntries / 4, now => now < minEntries / 4);
+        // The kernel's defaults keep dead connections for five days, and drop half-closed ones after a minute.
+        Adjust("tcp_timeout_established", 86_400, now => now == 432_000);
+        Adjust("tcp_timeout_close_wait", 3_600, now => now == 60);
+
+        void Adjust(string setting, long value, Func<long, bool> isDue)
+        {
+            var name = $"net/netfilter/nf_conntrack_{setting}";
+            if (_readOnly.Contains(name) || !sysctl.Exists(name) || !isDue(long.Parse(sysctl.Read(name), CultureInfo.InvariantCulture)))
+                return;
+            try
+            {
+                sysctl.DemandWritable(name);
+                Set(name, value.ToString(CultureInfo.InvariantCulture), changes);
+            }
+            catch (SystemCallException e)
+            {
+                // Only the machine's first network namespace may size the table, so a node in a container can't.
+                _readOnly.Add(name);
+                changes.Add($"{name.Replace('/', '.')} is not raised to {value}: {e.Message}");
+            }
+        }
     }
 
     public void Set(string name, string value, ImmutableArray<string>.Builder changes)

@@ -159,6 +159,9 @@ public sealed record GatewayRequest(
     /// <summary>Which of the node's addresses have node ports; empty: all.</summary>
     public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
 
+    /// <summary>The least size of the conntrack table where the bridge serves all Services; 0: its size and timeouts stay as they are.</summary>
+    public int MinConntrackEntries { get; init; }
+
     /// <summary>The addresses of this node under which pods of the whole cluster leave it. Null: the cluster has no egress object.</summary>
     public ImmutableArray<(EgressNumber Number, IpAddress Address)>? Egress { get; init; }
 }

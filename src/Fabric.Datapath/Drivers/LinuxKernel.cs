@@ -59,7 +59,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
         // Make the table with the agent, not with the first pod, so that the last pod leaves exactly what the first one found.
         if (netdev)
             _ingressDrop.MakeTable();
-        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, changing);
+        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, netdev, changing);
         _hostLinks = new HostLinks(_host, _ingressDrop, netdev);
         _functions = new FunctionLinks(_host, _home, _links, new PciFunctions());
         _reaper.Reap();

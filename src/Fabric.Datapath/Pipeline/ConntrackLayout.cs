@@ -38,6 +38,11 @@ public static class ConntrackLayout
     /// </summary>
     public const ushort ServiceZone = Fabric.Entities.NodeNetworks.ServiceZone;
 
+    /// <summary>
+    /// The packet mark by which the host says that a UDP packet is the reply of a connection that came from the bridge. It has none of kube-proxy's bits.
+    /// </summary>
+    public const uint HostReplyMark = 0xFAB2_0001;
+
     /// <summary>ct_label[0..31]: the ingress rule that accepted the connection's first packet; 0 if none had to.</summary>
     public static Subfield IngressRule { get; } = OxmField.CtLabel[0, 31];
 

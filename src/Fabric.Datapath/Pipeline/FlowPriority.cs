@@ -98,6 +98,7 @@ internal static class FlowPriority
     /// <summary>Both directions' three tables. The orders and numbers of rules take the priorities below <see cref="FirstOrder"/>.</summary>
     internal static class Policy
     {
+        internal const ushort HostReply = 65_100;
         internal const ushort OwnNode = 65_000;
         internal const ushort Closed = 64_000;
         internal const ushort OutsideService = 63_001;

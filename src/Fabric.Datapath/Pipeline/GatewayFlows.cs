@@ -29,6 +29,10 @@ public static class GatewayFlows
         }
 
         AddForward(flows, cookie, network, gateway);
+        // kube-proxy deletes the UDP entries of all zones whose reply source is no endpoint, so also the bridge's entry for a pod's request to a Service.
+        // The reply then looks new. It is not committed, because the Service would count as the client.
+        flows.Add(Flow(cookie, PipelineTable.IngressAdmin, FlowPriority.Policy.HostReply,
+            Match.Any.PktMark(ConntrackLayout.HostReplyMark).OfSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk), Goto(PipelineTable.Output)));
         return flows.ToImmutable();
     }
 

@@ -36,6 +36,9 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
 
     private (object Ports, ImmutableArray<PodHostPort> HostPorts)? _hostPorts;
 
+    /// <inheritdoc cref="GatewayRequest.MinConntrackEntries"/>
+    public int MinConntrackEntries { get; init; }
+
     /// <summary>Why the gateway is not as it should be; null if it is.</summary>
     public string? Fault { get; private set; } = "not configured yet";
 
@@ -191,6 +194,7 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
         RefusesForServices = fold.State.Services.Scope != ServiceScope.Off,
         ServiceMappings = _mappings.For(bridge, fold.State.Services),
         NodePortCidrs = nodePorts,
+        MinConntrackEntries = MinConntrackEntries,
         Egress = fold.State.Egress.IsEmpty ? null :
         [
             .. from way in fold.State.Egress.Ways.Values

@@ -48,6 +48,8 @@ public static class NodeRuleset
         }
         NodeEgressRules.WriteChains(text, spec);
         WriteForward(text, spec);
+        NodeRefusalRules.WriteChain(text, spec);
+        NodeDatapathRules.WriteChains(text, spec);
         NodeServiceRules.WriteChains(text, spec);
         NodePortRules.WriteChains(text, spec);
         WritePostrouting(text, spec);
@@ -70,6 +72,9 @@ public static class NodeRuleset
         return text.ToString();
     }
 
+    /// <summary>The match of the overlay's packets.</summary>
+    internal static string TunnelOf(NodeRulesetSpec spec) => spec.OverlayUdpPort is { } port ? $"udp dport {port}" : "meta l4proto 47";
+
     private const char Open = '{', Close = '}';
 
     private static readonly (AddressFamily Family, char Suffix)[] Families =
@@ -78,13 +83,8 @@ public static class NodeRuleset
     private static void WriteForward(StringBuilder text, NodeRulesetSpec spec)
     {
         var gateway = spec.GatewayDevice;
-        var tunnel = spec.OverlayUdpPort is { } port ? $"udp dport {port}" : "meta l4proto 47";
-        // A reset, or "port unreachable".
-        var refused = spec.RefusedMac is { } mac ? $"""
-
-                    iifname "{gateway}" ether saddr {mac} meta l4proto tcp reject with tcp reset
-                    iifname "{gateway}" ether saddr {mac} reject
-            """ : "";
+        var tunnel = TunnelOf(spec);
+        var refused = NodeRefusalRules.Filter(spec);
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain forward {Open}
                     type filter hook forward priority filter; policy accept;

@@ -32,6 +32,9 @@ public sealed record NodeRulesetSpec
     /// <summary>The tunnel endpoints of every node, of both families.</summary>
     public IReadOnlyList<IPAddress> Vteps { get; init; } = [];
 
+    /// <summary>Null: the bridge is on the userspace datapath.</summary>
+    public NodeKernelDatapath? KernelDatapath { get; init; }
+
     /// <summary>The node's ports that lead to pods.</summary>
     public IReadOnlyList<NodePortMapping> PortMappings { get; init; } = [];
 

@@ -85,7 +85,7 @@ public sealed partial class NodeCore : IDisposable
             LogsDrops = node.Options.LoggedDrops != LoggedDrops.Off,
         };
         Gateway = new GatewayKeeper(kernel, Fold, Reconciler, node.Options.NoMasqueradeCidrs, node.Options.ServiceCidrs,
-            node.Options.NodePortCidrs, time, log);
+            node.Options.NodePortCidrs, time, log) { MinConntrackEntries = node.Options.MinConntrackEntries };
         Links = new LinkKeeper(kernel, Fold, Host, time, log);
         UserBridges = new UserBridgeKeeper(userBridges, Fold, Host, time, log);
         _userPortPolicies = new UserPortPolicies(kernel, Fold, time, log);

@@ -66,6 +66,9 @@ public sealed record NodeOptions
     /// <summary>Which of the node's addresses have node ports, where the bridge serves these; empty: all.</summary>
     public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
 
+    /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>
+    public int MinConntrackEntries { get; init; }
+
     /// <summary>Whether to reach the nodes that run k-vswitch.</summary>
     public bool HasVSwitchPeers { get; init; }
 

@@ -46,6 +46,13 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 _ => ServiceScope.Off,
             },
             NodePortCidrs = Cidrs("nodeport-addresses", required: false),
+            MinConntrackEntries = raw.Text("conntrack-min") switch
+            {
+                "off" => 0,
+                // Twice kube-proxy's default, because a connection has entries in up to three of the bridge's zones too.
+                "auto" => Math.Max(262_144, 65_536 * Environment.ProcessorCount),
+                _ => Number("conntrack-min", 1024, 1 << 28),
+            },
             LoggedDrops = OneOf("log-drops", "annotated", "all", "off") switch
             {
                 "all" => LoggedDrops.All,

@@ -34,7 +34,7 @@ public sealed class GatewayDeviceTests : IDisposable
         // What is opened inside stays bound to that namespace.
         _netlink = _entered.Run(RouteNetlink.Open);
         _connections = _entered.Run(HostConnections.Open);
-        _device = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, changing: null));
+        _device = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, changing: null));
         _host.Ip("link", "add", Gateway, "type", "veth", "peer", "name", $"{Gateway}2");
         _host.Ip("link", "add", Nic, "type", "veth", "peer", "name", "eth0", "netns", _outside.Name);
         SetUp(_host, Nic, "198.51.100.1/24");
@@ -158,7 +158,7 @@ public sealed class GatewayDeviceTests : IDisposable
         Assert.Equal([$"{Gateway}: route to 10.96.0.0/12 added", "nft table inet fabric replaced"], Configure(services).Changes.AsEnumerable());
 
         // As an agent does that does not know what an earlier one has done.
-        using (var next = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, changing: null)))
+        using (var next = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, changing: null)))
             _entered.Run(() => next.Configure(s_request with { ServiceCidrs = services.ServiceCidrs }));
         Assert.DoesNotContain("10.96.0.0/12", _host.Ip("route", "show"), StringComparison.Ordinal);
         Assert.DoesNotContain("169.254.1.0/24", _host.Ip("route", "show"), StringComparison.Ordinal);
@@ -167,6 +167,43 @@ public sealed class GatewayDeviceTests : IDisposable
 
         void Send() => LabTraffic.Send(_outside, "x"u8.ToArray(), "198.51.100.1", 30053);
         string Tracked() => string.Join('\n', _host.Run("cat", "/proc/net/nf_conntrack").Split('\n').Where(l => l.Contains("dport=30053 ", StringComparison.Ordinal)));
+    }
+
+    [SkippableFact]
+    public void Without_kube_proxy_the_conntrack_table_is_sized_and_an_operators_values_stay()
+    {
+        const string Established = "netfilter/nf_conntrack_tcp_timeout_established", CloseWait = "netfilter/nf_conntrack_tcp_timeout_close_wait";
+        var request = s_request with { MinConntrackEntries = 1024 };
+        Configure(request);
+        var max = Read("netfilter/nf_conntrack_max");
+        Assert.Equal("432000", Read(Established));
+        Set(CloseWait, "120");
+
+        Configure(request with { ServiceMappings = [] });
+
+        Assert.Equal(("86400", "120", max), (Read(Established), Read(CloseWait), Read("netfilter/nf_conntrack_max")));
+    }
+
+    [SkippableFact]
+    public void A_small_conntrack_table_is_raised_with_its_buckets()
+    {
+        // Only the machine's first network namespace may size the table, and a test must not.
+        var folder = Directory.CreateTempSubdirectory("fab-t-sysctl");
+        try
+        {
+            var settings = folder.CreateSubdirectory("net/netfilter").FullName;
+            File.WriteAllText(Path.Combine(settings, "nf_conntrack_max"), "65536");
+            File.WriteAllText(Path.Combine(settings, "nf_conntrack_buckets"), "16384");
+            var changes = System.Collections.Immutable.ImmutableArray.CreateBuilder<string>();
+
+            new GatewaySettings(_netlink, new Sysctl(folder.FullName), changing: null).SizeConntrack(262_144, changes);
+
+            Assert.Equal(["net.netfilter.nf_conntrack_max: 65536 → 262144", "net.netfilter.nf_conntrack_buckets: 16384 → 65536"], changes);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     public void Dispose()

@@ -1,0 +1,44 @@
+using System.Globalization;
+using System.Text;
+
+namespace Fabric.Linux.Nftables;
+
+/// <summary>The part of a node's table for the kernel datapath, which shares the host's conntrack table and sends tunnel packets through the host.</summary>
+internal static class NodeDatapathRules
+{
+    private const char Open = '{', Close = '}';
+
+    /// <summary>The conntrack label of UDP connections that came from the gateway device and were translated. Other software counts from bit 0.</summary>
+    private const int FromGateway = 126;
+
+    private static readonly (string Word, char Suffix)[] s_families = [("ip", '4'), ("ip6", '6')];
+
+    public static void WriteChains(StringBuilder text, NodeRulesetSpec spec)
+    {
+        if (spec.KernelDatapath is not { } datapath)
+            return;
+        var gateway = $"\"{spec.GatewayDevice}\"";
+        // Each inner connection has its own outer source port, so tracked tunnel packets would take two more entries for it.
+        string[] untracked = [.. s_families.Select(f => $"{f.Word} saddr @vteps{f.Suffix} {f.Word} daddr @vteps{f.Suffix} {NodeRuleset.TunnelOf(spec)} notrack")];
+        WriteChain(text, "overlay_prerouting", "prerouting priority raw", untracked.Select(rule => $"iifname != {gateway} {rule}"));
+        WriteChain(text, "overlay_output", "output priority raw", untracked);
+        WriteChain(text, "replies_prerouting", "prerouting priority filter",
+            [$"iifname {gateway} meta l4proto udp ct direction original ct status dnat ct label set {FromGateway}"]);
+        WriteChain(text, "replies_postrouting", "postrouting priority srcnat + 10",
+        [
+            $"oifname {gateway} meta l4proto udp ct direction reply ct label {FromGateway} meta mark set 0x{datapath.ReplyMark:x}",
+            // The reply would be untracked, and so reach the tunnel as a packet from a peer.
+            .. spec.OverlayUdpPort is { } port
+                ? s_families.Select(f => $"ct status snat {f.Word} daddr @vteps{f.Suffix} udp sport {port} drop comment \"pods forge no overlay packets\"")
+                : [],
+        ]);
+    }
+
+    private static void WriteChain(StringBuilder text, string name, string hook, IEnumerable<string> rules)
+    {
+        text.Append(CultureInfo.InvariantCulture, $"    chain {name} {Open}\n        type filter hook {hook}; policy accept;\n");
+        foreach (var rule in rules)
+            text.Append(CultureInfo.InvariantCulture, $"        {rule}\n");
+        text.Append(CultureInfo.InvariantCulture, $"    {Close}\n");
+    }
+}

@@ -1,0 +1,41 @@
+using System.Globalization;
+using System.Text;
+
+namespace Fabric.Linux.Nftables;
+
+/// <summary>The part of a node's table that refuses the connections which the bridge sends with <see cref="NodeRulesetSpec.RefusedMac"/>.</summary>
+/// <remarks>
+/// TCP gets a reset, and UDP "port unreachable". SCTP treats that error as temporary, so its packets go to a closed port of the node itself. The kernel
+/// answers with an ABORT, or with "protocol unreachable" if it has no SCTP.
+/// </remarks>
+internal static class NodeRefusalRules
+{
+    private const char Open = '{', Close = '}';
+
+    /// <summary>Not assigned for SCTP, and privileged.</summary>
+    private const int ClosedPort = 1;
+
+    /// <summary>The rules of the forward and input chains.</summary>
+    public static string Filter(NodeRulesetSpec spec) => MatchOf(spec) is not { } refused ? "" : $"""
+
+                {refused} meta l4proto tcp reject with tcp reset
+                {refused} ct status dnat sctp dport {ClosedPort} fib daddr type local accept
+                {refused} reject
+        """;
+
+    public static void WriteChain(StringBuilder text, NodeRulesetSpec spec)
+    {
+        if (MatchOf(spec) is not { } refused)
+            return;
+        // Before the other chains that translate destinations: the first translation of a connection stands.
+        text.Append(CultureInfo.InvariantCulture,
+            $"    chain refused_prerouting {Open}\n        type nat hook prerouting priority dstnat - 20; policy accept;\n");
+        if (spec.HostIdentityV4 is { } v4)
+            text.Append(CultureInfo.InvariantCulture, $"        {refused} meta l4proto sctp dnat ip to {v4}:{ClosedPort}\n");
+        if (spec.HostIdentityV6 is { } v6)
+            text.Append(CultureInfo.InvariantCulture, $"        {refused} meta l4proto sctp dnat ip6 to [{v6}]:{ClosedPort}\n");
+        text.Append(CultureInfo.InvariantCulture, $"    {Close}\n");
+    }
+
+    private static string? MatchOf(NodeRulesetSpec spec) => spec.RefusedMac is { } mac ? $"iifname \"{spec.GatewayDevice}\" ether saddr {mac}" : null;
+}
