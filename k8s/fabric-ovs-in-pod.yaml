@@ -1876,6 +1876,12 @@ spec:
           ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')"
           # Only the kernel datapath needs it; where there is no such module, bridges are of the userspace datapath.
           modprobe openvswitch || true
+          # After a restart the kernel still has its flows. They stay until the agent has restored the tables and clears the flag, at most 10 s.
+          if ip link show ovs-system >/dev/null 2>&1; then
+            mark=fabric.cni.dev/flow-restore-wait
+            ovs-vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true "external_ids:\"$mark\"=true"
+            (sleep 10; ovs-vsctl --no-wait remove Open_vSwitch . other_config flow-restore-wait -- remove Open_vSwitch . external_ids "\"$mark\"") &
+          fi
           exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile --mlockall -vconsole:info -vfile:off
         command:
         - sh

@@ -21,6 +21,9 @@ public static class ExternalIds
     /// <summary>The node whose agent made a port or a mirror on a bridge that is not Fabric's. These have no <see cref="Owner"/>.</summary>
     public const string Node = "fabric.cni.dev/node";
 
+    /// <summary>On the root row: <c>flow-restore-wait</c> was set for Fabric's bridge, and the agent is to clear it.</summary>
+    public const string FlowRestoreWait = "fabric.cni.dev/flow-restore-wait";
+
     public const string PodNamespace = "fabric.cni.dev/pod-namespace";
 
     public const string PodName = "fabric.cni.dev/pod-name";

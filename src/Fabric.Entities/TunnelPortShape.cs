@@ -7,12 +7,16 @@ namespace Fabric.Entities;
 /// <summary>The bridge's tunnel port as Open vSwitch's table Interface has it.</summary>
 public static class TunnelPortShape
 {
-    public static string TypeOf(OverlayKind overlay) => overlay switch
+    public static string TypeOf(BridgeEvent.BridgeConfigured bridge) => bridge.Overlay switch
     {
         OverlayKind.Geneve => "geneve",
-        OverlayKind.Gre => "gre",
+        OverlayKind.Gre => IsKernelGre(bridge) && bridge.Vteps.All(v => v.IsV6) ? "ip6gre" : "gre",
         _ => "vxlan",
     };
+
+    /// <summary>The node's VTEP addresses that the port can use. The kernel has a GRE device for each IP family, so one port carries one family.</summary>
+    public static ImmutableArray<IpAddress> EndpointsOf(BridgeEvent.BridgeConfigured bridge) =>
+        IsKernelGre(bridge) && bridge.Vteps.Any(v => !v.IsV6) ? [.. bridge.Vteps.Where(v => !v.IsV6)] : bridge.Vteps;
 
     /// <summary>The flows set each packet's peer and VNI.</summary>
     public static ImmutableSortedDictionary<string, string> OptionsOf(BridgeEvent.BridgeConfigured bridge)
@@ -20,8 +24,13 @@ public static class TunnelPortShape
         var options = ImmutableSortedDictionary<string, string>.Empty.Add("remote_ip", "flow").Add("key", "flow");
         if (bridge.SetsTunnelSource)
             options = options.Add("local_ip", "flow");
+        // The outer packet would inherit the inner one's mark, and the host would masquerade or route it by that.
+        if (DatapathTypes.IsKernel(bridge.DatapathType))
+            options = options.Add("egress_pkt_mark", "0");
         return bridge.Overlay == OverlayKind.Gre
             ? options
             : options.Add("dst_port", bridge.OverlayPort.ToString(CultureInfo.InvariantCulture));
     }
+
+    private static bool IsKernelGre(BridgeEvent.BridgeConfigured bridge) => bridge.Overlay == OverlayKind.Gre && DatapathTypes.IsKernel(bridge.DatapathType);
 }

@@ -41,6 +41,7 @@ public abstract partial class SwitchContract
         var refused = await Assert.ThrowsAsync<SwitchException>(() => ChangeAsync(ovs, [Flow(1)], [Flow(2), toNoGroup, Flow(4)]));
 
         Assert.False(refused.IsTransient);
+        Assert.True(refused.IsRefusal);
         Assert.Equal([Flow(1)], await DumpAsync(ovs));
     });
 
@@ -123,7 +124,7 @@ public abstract partial class SwitchContract
 
         await FlushAsync(ovs);
         await FlushAsync(ovs);
-        await ovs.FlushConnectionsAsync(1, Fabric.Messages.IpAddress.Parse("2001:db8:3::11"), CancellationToken.None);
+        await ovs.FlushConnectionsAsync([new ZonedAddress(1, Fabric.Messages.IpAddress.Parse("2001:db8:3::11"))], CancellationToken.None);
     });
 
     private static Flow Flow(int number) => new()

@@ -35,6 +35,24 @@ public abstract partial class SwitchContract
     });
 
     [SkippableFact]
+    public Task A_deleted_gateway_or_tunnel_port_is_a_fault_until_connecting_has_recreated_it() => RunAsync(async bench =>
+    {
+        var ovs = await ConnectedAsync(bench);
+        foreach (var (port, number) in new[] { (SwitchBench.Bridge.Gateway, SwitchBench.Bridge.GatewayOfPort), (SwitchBench.Bridge.TunnelPort, SwitchBench.Bridge.TunnelOfPort) })
+        {
+            Assert.Null(ovs.BridgeFault);
+
+            bench.DeletePort(port);
+
+            await bench.EventuallyAsync(() => ovs.BridgeFault is not null, "the fault is known");
+            Assert.StartsWith($"port {port} was removed", ovs.BridgeFault, StringComparison.Ordinal);
+            await ConnectAsync(ovs);
+            Assert.Equal(number, ovs.Ports[port].OfPort);
+        }
+        Assert.Null(ovs.BridgeFault);
+    });
+
+    [SkippableFact]
     public Task Whatever_needs_a_session_fails_for_now_before_there_is_one() => RunAsync(async bench =>
     {
         var ovs = bench.NewSwitch();
@@ -309,5 +327,5 @@ public abstract partial class SwitchContract
         Assert.True(failure.IsTransient, failure.Message);
     }
 
-    private static Task FlushAsync(ISwitch ovs) => ovs.FlushConnectionsAsync(1, IpAddress.Parse("10.244.3.11"), CancellationToken.None);
+    private static Task FlushAsync(ISwitch ovs) => ovs.FlushConnectionsAsync([new ZonedAddress(1, IpAddress.Parse("10.244.3.11"))], CancellationToken.None);
 }

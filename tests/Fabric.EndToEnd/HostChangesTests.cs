@@ -67,6 +67,30 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
         Assert.Equal(before, BridgeRecorder.DumpFlows(lab.First.Ovs));
     });
 
+    [SkippableTheory]
+    [InlineData("ovs-vsctl del-port fabric-gw", "port fabric-gw was removed")]
+    [InlineData("ovs-vsctl del-port fabric-tunnel", "port fabric-tunnel was removed")]
+    [InlineData("ovs-vsctl set Interface fabric-tunnel options:dst_port=9", "port fabric-tunnel was changed")]
+    [InlineData("ovs-vsctl set-fail-mode br-fabric standalone", "the settings of bridge br-fabric were changed")]
+    [InlineData("ovs-vsctl del-br br-fabric", "")]
+    [InlineData("ip link delete fabric-gw", "")]
+    public Task The_bridge_and_its_own_ports_are_repaired(string command, string reason) => lab.TestAsync(async () =>
+    {
+        using var pod = await lab.First.AddPodAsync();
+        using var remote = await lab.Second.AddPodAsync();
+        var gateway = await GatewayAsync(lab.First);
+        var before = (await lab.First.EventsAsync()).Length;
+
+        lab.First.Namespace.Run(command.Split(' '), new Dictionary<string, string> { ["OVS_RUNDIR"] = lab.First.Ovs.RunFolder });
+
+        await LabWait.UntilAsync(
+            async () => (await lab.First.EventsAsync()).Skip(before).Any(e => e.Event is NodeEvent.SwitchRecovered), "the repair is recorded");
+        Assert.StartsWith(reason, (await lab.First.EventsAsync()).Skip(before).Select(e => e.Event).OfType<NodeEvent.SwitchLost>().First().Reason,
+            StringComparison.Ordinal);
+        LabWait.Until(() => pod.Pings(gateway) && pod.Pings(remote.Address), "the pod reaches its node and a pod of another node");
+        Assert.Equal("secure", lab.First.Ovs.Vsctl("get-fail-mode", EndToEndNode.BridgeName).Trim());
+    });
+
     [SkippableFact]
     public Task A_check_and_a_repeated_add_answer_only_once_traffic_passes() => lab.TestAsync(async () =>
     {

@@ -11,9 +11,6 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
     /// <summary>How long a packet may take that is expected to come. Those that are not are waited for as long.</summary>
     private static readonly TimeSpan AnswerWithin = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>How long something may be wrong before the datapaths have to make their flows anew.</summary>
-    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(15);
-
     public static TheoryData<string> Scenarios => [.. PolicyScenarios.All.Select(s => s.Name)];
 
     [SkippableTheory]
@@ -93,13 +90,6 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
             {
                 lab.Known = expected;
                 return;
-            }
-            // Now and then, the userspace datapath of Open vSwitch 3.1 uses a flow from before a change for as long as packets meet it. What is
-            // tested here is in its OpenFlow tables, from which it makes new ones.
-            if (TimeProvider.System.GetElapsedTime(began) > StaleAfter)
-            {
-                foreach (var node in lab.Nodes)
-                    node.Lab.Ovs.Appctl("revalidator/purge");
             }
             if (TimeProvider.System.GetElapsedTime(began) > Long)
                 Assert.Fail(expected.Describe(pending.Select(q => (q.From.Name, q.To.Name, q.Service)).ToHashSet()));

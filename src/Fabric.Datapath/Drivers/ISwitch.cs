@@ -19,6 +19,14 @@ public interface ISwitch
     /// <summary>Whether the session is up.</summary>
     bool IsConnected { get; }
 
+    /// <summary>
+    /// How the bridge, its gateway port or its tunnel port differs from what <see cref="ConnectAsync"/> made, which repairs it; null if none does.
+    /// </summary>
+    string? BridgeFault { get; }
+
+    /// <summary>Called when the bridge has all its flows after <see cref="ConnectAsync"/>. Until then a restarted Open vSwitch may keep the kernel's old ones.</summary>
+    Task FlowsRestoredAsync(CancellationToken cancellationToken);
+
     /// <summary>Fabric's ports on the bridge by name, as last heard from OVSDB.</summary>
     ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports { get; }
 
@@ -28,7 +36,7 @@ public interface ISwitch
     /// <summary>The paths that are watched, by peer, as last heard from OVSDB.</summary>
     ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; }
 
-    /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="Paths"/> or <see cref="IsConnected"/> has changed.</summary>
+    /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="Paths"/>, <see cref="BridgeFault"/> or <see cref="IsConnected"/> has changed.</summary>
     Action? Changed { get; set; }
 
     /// <summary>
@@ -81,11 +89,11 @@ public interface ISwitch
     /// <summary>Deletes a meter and the flows that lead through it, if they are there.</summary>
     Task DeleteMeterAsync(uint meter, CancellationToken cancellationToken);
 
-    /// <summary>Forgets the connections of an address in a zone, both directions.</summary>
-    Task FlushConnectionsAsync(int zone, IpAddress address, CancellationToken cancellationToken);
+    /// <summary>Deletes the connections that these addresses began or answer. It may take long, and other calls go on meanwhile.</summary>
+    Task FlushConnectionsAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken);
 
-    /// <summary>Forgets the connections that have all the given parts.</summary>
-    Task FlushConnectionsAsync(CtFlush connections, CancellationToken cancellationToken);
+    /// <summary>The same for the connections that match any of the filters. Each filter names an address.</summary>
+    Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken);
 }
 
 /// <summary>A change of groups together with flows.</summary>
@@ -127,4 +135,7 @@ public sealed class SwitchException(string operation, string message, bool isTra
     public string Operation { get; } = operation;
 
     public bool IsTransient { get; } = isTransient;
+
+    /// <summary>Whether Open vSwitch refused a flow, group or meter. Nothing of the request took effect, and the session goes on.</summary>
+    public bool IsRefusal { get; init; }
 }

@@ -1,10 +1,9 @@
-using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
+using Fabric.Ovs.Unixctl;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -21,9 +20,17 @@ public sealed partial class OvsSwitch
         {
             _bridge = bridge;
             await OpenDatabaseAsync(bridge.Bridge, either.Token);
-            await DatabaseAsync($"set up bridge {bridge.Bridge}", db => SetUpBridgeAsync(db, bridge, either.Token));
+            await HoldKernelFlowsAsync();
+            _setup = new BridgeSetup(bridge, SFlowTargets);
+            await DatabaseAsync($"set up bridge {bridge.Bridge}", async db =>
+            {
+                await TakeOver(db, either.Token);
+                await _setup.ApplyAsync(db, either.Token);
+            });
             Drain();
-            await OpenBridgeAsync(bridge.Bridge, either.Token);
+            if ((BridgeFault = _setup.FaultIn(_db!.Monitor.Snapshot)) is { } fault)
+                throw new SwitchException($"set up bridge {bridge.Bridge}", fault, isTransient: true);
+            await OpenBridgeAsync(bridge, either.Token);
         }
         catch (OvsdbException e)
         {
@@ -54,135 +61,94 @@ public sealed partial class OvsSwitch
         Drain();
     }
 
-    private async Task SetUpBridgeAsync(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    public Task FlowsRestoredAsync(CancellationToken cancellationToken) => DatabaseAsync("clear flow-restore-wait", async db =>
     {
-        await TakeOver(db, cancellationToken);
-        RefuseClash(db.View, bridge);
-        await db.EnsureBridgeAsync(new BridgeSpec(bridge.Bridge, bridge.DatapathType)
+        await _holding;
+        if (await FlowRestoreWait.ClearAsync(db, cancellationToken) is not { } config)
+            return;
+        // Until ovs-vswitchd has seen it, new connections get no datapath flow. If it dies first, the session is lost anyway.
+        using var lost = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await Task.WhenAny(db.WaitAppliedAsync(config, lost.Token), _openFlow!.Disconnected);
+        await lost.CancelAsync();
+    });
+
+    /// <summary>After a lost session, asks the next ovs-vswitchd to leave the kernel's flows alone.</summary>
+    private Task HoldKernelFlowsAsync()
+    {
+        if (_holding.IsCompleted && _openFlow is { Disconnected.IsCompleted: true } && _db is { Monitor.IsCurrent: true } && !_closing.IsCancellationRequested)
+            _holding = HoldAsync(_db);
+        return _holding;
+
+        async Task HoldAsync(OpenVSwitchDatabase db)
         {
-            // Pin the MAC. Otherwise the bridge takes the lowest MAC of its ports, and changes it with the pods.
-            HardwareAddress = bridge.GatewayMac.ToString(),
-            OtherConfig = ImmutableSortedDictionary<string, string>.Empty.Add("disable-in-band", "true"),
-            ExternalIds = ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge.Bridge),
-        }, cancellationToken);
-        await db.CommitAsync(Samples(db.View.Bridges[bridge.Bridge]), cancellationToken);
-        PortSpec[] own = [TunnelPort(bridge), GatewayPort(bridge)];
-        var missing = new List<PortSpec>();
-        foreach (var spec in own)
-        {
-            if (!db.View.Interfaces.TryGetValue(spec.Name, out var there))
+            try
             {
-                missing.Add(spec);
+                await FlowRestoreWait.SetAsync(db, _bridge!, _closing.Token);
             }
-            else if (!Fits(there, spec))
+            catch (Exception e) when (e is OvsdbException or OperationCanceledException)
             {
-                await db.RemovePortsAsync(bridge.Bridge, [spec.Name], cancellationToken);
-                missing.Add(spec);
-            }
-        }
-        if (missing.Count > 0)
-            await db.WaitAppliedAsync(await db.AddPortsAsync(bridge.Bridge, [.. missing], cancellationToken), cancellationToken);
-        foreach (var spec in own)
-        {
-            var ofPort = await db.WaitForOfportAsync(spec.Name, cancellationToken);
-            if (ofPort != spec.OfPortRequest)
-            {
-                throw new SwitchException($"set up bridge {bridge.Bridge}",
-                    $"port {spec.Name} has ofport {ofPort}, not {spec.OfPortRequest}: another port of the bridge has that number",
-                    isTransient: false);
+                // The database has stopped too. The next attempt to connect tries again.
             }
         }
     }
 
-    /// <summary>
-    /// Refuses to start beside another port with the same encapsulation and UDP port, and names it. That port would take packets away from ours, or
-    /// ours would not open ("File exists"; docs/architecture.md, overlay).
-    /// </summary>
-    private static void RefuseClash(OpenVSwitchView view, BridgeEvent.BridgeConfigured bridge)
+    /// <summary>The next agent may be of a release that does not know the flag, or there may be none.</summary>
+    private async Task ReleaseKernelFlowsAsync(OpenVSwitchDatabase db)
     {
-        var type = TunnelPortShape.TypeOf(bridge.Overlay);
-        foreach (var (name, other) in view.Bridges)
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
+        try
         {
-            if (name == bridge.Bridge)
-                continue;
-            foreach (var port in view.PortsOf(name))
-            {
-                if (!view.Interfaces.TryGetValue(port.Name, out var device) || device.Type != type || IsOfVniZero(device))
-                    continue;
-                var udpPort = device.Options.GetValueOrDefault("dst_port", bridge.Overlay == OverlayKind.Geneve ? "6081" : "4789");
-                if (bridge.Overlay == OverlayKind.Gre || udpPort == Text(bridge.OverlayPort))
-                {
-                    throw new SwitchException($"set up bridge {bridge.Bridge}",
-                        $"port {port.Name} of bridge {name} is a {type} tunnel{(bridge.Overlay == OverlayKind.Gre ? "" : $" on UDP port {udpPort}")} too, "
-                        + "and Open vSwitch would mix up their packets; choose another --overlay-port or --overlay",
-                        isTransient: false);
-                }
-            }
+            await _holding;
+            await FlowRestoreWait.ClearAsync(db, deadline.Token);
+        }
+        catch (Exception e) when (e is OvsdbException or OperationCanceledException)
+        {
+            notice($"flow-restore-wait stays set in Open vSwitch until an agent runs again: {e.Message}");
         }
     }
 
-    /// <summary>Sets the collectors of the options. One that somebody else has set stays while the options name none.</summary>
-    private OvsdbTransaction Samples(BridgeRow bridge)
-    {
-        const string Key = "fabric.cni.dev/sflow";
-        if (SFlowTargets.IsEmpty && !bridge.ExternalIds.ContainsKey(Key))
-            return OvsdbTransaction.Empty;
-        ImmutableArray<OvsdbCondition> here = [OvsdbCondition.Row(bridge.Uuid)];
-        if (SFlowTargets.IsEmpty)
-        {
-            return OvsdbTransaction.Empty.With(
-                new OvsdbOperation.Update("Bridge", here, OvsdbRow.Empty.With("sflow", OvsdbValue.EmptySet)),
-                new OvsdbOperation.Mutate("Bridge", here, [new("external_ids", OvsdbMutator.Delete, OvsdbValue.Of(Key))]));
-        }
-        var targets = OvsdbValue.Set(SFlowTargets.Select(OvsdbAtom.String));
-        return OvsdbTransaction.Empty.Insert("sFlow", OvsdbRow.Empty.With("targets", targets), out var row).With(
-            new OvsdbOperation.Update("Bridge", here, OvsdbRow.Empty.With("sflow", row)),
-            new OvsdbOperation.Mutate("Bridge", here, [.. OvsdbMutation.SetPairs("external_ids", OvsdbValue.TextMap([new(Key, "true")]))]));
-    }
-
-    /// <summary>Open vSwitch gives a packet to the port that names its VNI before any that takes all, and Fabric never uses VNI 0.</summary>
-    private static bool IsOfVniZero(InterfaceRow device) => device.Options.GetValueOrDefault("key") == "0";
-
-    private static PortSpec TunnelPort(BridgeEvent.BridgeConfigured bridge) => Own(bridge, bridge.TunnelPort) with
-    {
-        Type = TunnelPortShape.TypeOf(bridge.Overlay), Options = TunnelPortShape.OptionsOf(bridge), OfPortRequest = bridge.TunnelOfPort.Value,
-    };
-
-    private static PortSpec GatewayPort(BridgeEvent.BridgeConfigured bridge) => Own(bridge, bridge.Gateway) with
-    {
-        // Pinned, because a pod port with a smaller MTU would pull the gateway's down with it.
-        Type = "internal", MtuRequest = bridge.MtuBytes, OfPortRequest = bridge.GatewayOfPort.Value,
-    };
-
-    private static PortSpec Own(BridgeEvent.BridgeConfigured bridge, InterfaceName name)
-    {
-        var ids = ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge.Bridge);
-        return new PortSpec(name.Value) { PortExternalIds = ids, InterfaceExternalIds = ids };
-    }
-
-    private static bool Fits(InterfaceRow there, PortSpec spec) =>
-        there.Type == spec.Type && there.OfPortRequest == spec.OfPortRequest && there.MtuRequest == spec.MtuRequest
-        && Same(there.Options, spec.Options) && Same(there.Bfd, spec.Bfd);
-
-    private static bool Same(ImmutableSortedDictionary<string, string> left, ImmutableSortedDictionary<string, string> right) =>
-        left.Count == right.Count && left.All(o => right.GetValueOrDefault(o.Key) == o.Value);
-
-    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
-
-    private async Task OpenBridgeAsync(string bridge, CancellationToken cancellationToken)
+    private async Task OpenBridgeAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         if (_openFlow is { Disconnected.IsCompleted: false })
             return;
-        if (_openFlow is not null)
-            await _openFlow.DisposeAsync();
-        _openFlow = null;
-        _openFlow = await OpenFlowConnection.ConnectAsync(
-            $"unix:{runDirectory}/{bridge}.mgmt", time, null, cancellationToken);
-        HasMeters = await HasMetersAsync(_openFlow, cancellationToken);
-        await MonitorFlowsAsync(_openFlow, cancellationToken);
-        if (PacketReceived is { } received)
-            await _openFlow.ReceivePacketsAsync(received, cancellationToken);
-        _ = WatchAsync(_openFlow);
+        var connection = await OpenFlowConnection.ConnectAsync($"unix:{runDirectory}/{bridge.Bridge}.mgmt", time, null, cancellationToken);
+        try
+        {
+            await CheckDatapathAsync(bridge, cancellationToken);
+            HasMeters = await HasMetersAsync(connection, cancellationToken);
+            await MonitorFlowsAsync(connection, cancellationToken);
+            if (PacketReceived is { } received)
+                await connection.ReceivePacketsAsync(received, cancellationToken);
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
+        var lost = _openFlow;
+        _openFlow = connection;
+        _ = WatchAsync(connection);
+        if (lost is not null)
+            await lost.DisposeAsync();
+    }
+
+    private async Task CheckDatapathAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        DatapathFeatures features;
+        try
+        {
+            features = await DatapathFeatures.ReadAsync(UnixctlClient.Find(runDirectory), bridge.Bridge, cancellationToken);
+        }
+        catch (UnixctlException e)
+        {
+            NoticeOnce("features", $"the datapath's features are not checked: {e.Message}");
+            return;
+        }
+        _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
+        if (_datapathLimits is not null)
+            NoticeOnce("features", _datapathLimits);
+        _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
+        PurgeSoon();
     }
 
     private static async Task<bool> HasMetersAsync(OpenFlowConnection connection, CancellationToken cancellationToken)
@@ -199,8 +165,6 @@ public sealed partial class OvsSwitch
 
     private async Task MonitorFlowsAsync(OpenFlowConnection connection, CancellationToken cancellationToken)
     {
-        if (_cannotMonitor)
-            return;
         var loop = SynchronizationContext.Current!;
         try
         {
@@ -209,8 +173,7 @@ public sealed partial class OvsSwitch
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {
-            _cannotMonitor = true;
-            notice($"Open vSwitch {Version} can't report flows that others change ({e.ErrorName}); "
+            NoticeOnce("monitor", $"Open vSwitch {Version} can't report flows that others change ({e.ErrorName}); "
                 + "the agent finds such changes when it next compares the flows (--audit-interval)");
         }
     }
@@ -218,8 +181,11 @@ public sealed partial class OvsSwitch
     private async Task WatchAsync(OpenFlowConnection connection)
     {
         await connection.Disconnected;
-        if (ReferenceEquals(connection, _openFlow))
-            Changed?.Invoke();
+        if (!ReferenceEquals(connection, _openFlow))
+            return;
+        // At once: a service manager starts the next ovs-vswitchd within milliseconds.
+        _ = HoldKernelFlowsAsync();
+        Changed?.Invoke();
     }
 
     private async Task FollowAsync(OvsdbSubscription changes)
@@ -234,10 +200,11 @@ public sealed partial class OvsSwitch
     {
         if (_changes is null)
             return;
-        var any = false;
+        var (any, affectsSetup) = (false, false);
         while (_changes.Events.TryRead(out var happened))
         {
             any = true;
+            affectsSetup |= happened is not OvsdbMonitorEvent.Changed rows || rows.Changes.Any(change => _setup?.IsAffectedBy(change) == true);
             switch (happened)
             {
                 case OvsdbMonitorEvent.Initial initial:
@@ -256,6 +223,8 @@ public sealed partial class OvsSwitch
                     break;
             }
         }
+        if (affectsSetup)
+            BridgeFault = _setup?.FaultIn(_db!.Monitor.Snapshot);
         if (any)
             Changed?.Invoke();
     }

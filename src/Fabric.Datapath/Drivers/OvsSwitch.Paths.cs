@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Fabric.Entities;
@@ -40,7 +41,7 @@ public sealed partial class OvsSwitch
         var wanted = paths.ToDictionary(p => NameOf(p.Peer).Value, StringComparer.Ordinal);
         var ours = db.View.Interfaces.Values.Where(i => i.ExternalIds.ContainsKey(ExternalIds.Peer)
             && i.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == _bridge!.Bridge).ToArray();
-        var kept = ours.Where(i => wanted.TryGetValue(i.Name, out var path) && Fits(i, SpecOf(path, (int)(i.OfPortRequest ?? 0))))
+        var kept = ours.Where(i => wanted.TryGetValue(i.Name, out var path) && BridgeSetup.Fits(i, SpecOf(path, (int)(i.OfPortRequest ?? 0))))
             .ToDictionary(i => i.Name, StringComparer.Ordinal);
         var gone = ours.Select(i => i.Name).Where(n => !kept.ContainsKey(n)).ToArray();
         await db.RemovePortsAsync(_bridge!.Bridge, [.. gone.Take(MostRemoved)], cancellationToken);
@@ -72,6 +73,8 @@ public sealed partial class OvsSwitch
     private static InterfaceName NameOf(NodeName peer) =>
         new("fabp" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(peer.Value)))[..11]);
 
+    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+
     private PortSpec SpecOf(WantedPath path, int ofPort)
     {
         var ids = ImmutableSortedDictionary<string, string>.Empty
@@ -85,7 +88,7 @@ public sealed partial class OvsSwitch
             options = options.Add("dst_port", Text(_bridge.OverlayPort));
         return new PortSpec(NameOf(path.Peer).Value)
         {
-            Type = TunnelPortShape.TypeOf(_bridge.Overlay), Options = options, OfPortRequest = ofPort, PortExternalIds = ids, InterfaceExternalIds = ids,
+            Type = TunnelPortShape.TypeOf(_bridge), Options = options, OfPortRequest = ofPort, PortExternalIds = ids, InterfaceExternalIds = ids,
             Bfd = ImmutableSortedDictionary<string, string>.Empty
                 .Add("enable", "true").Add("min_rx", Text(BfdIntervalMilliseconds)).Add("min_tx", Text(BfdIntervalMilliseconds)),
         };

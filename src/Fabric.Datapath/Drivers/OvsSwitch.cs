@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -16,14 +15,19 @@ namespace Fabric.Datapath.Drivers;
 public sealed partial class OvsSwitch(string database, string runDirectory, TimeProvider time, Action<string> notice)
     : ISwitch, IAsyncDisposable
 {
+    private readonly CancellationTokenSource _closing = new();
+    private readonly DatapathFlowPurge _purge = new(runDirectory, time);
+    private readonly HashSet<string> _noticed = [];
     private OpenVSwitchDatabase? _db;
     private OvsdbSubscription? _changes;
     private OpenFlowConnection? _openFlow;
     private SwitchPorts? _ports;
     private BridgeEvent.BridgeConfigured? _bridge;
     private long _removalConfig;
-    private bool _cannotFlush;
-    private bool _cannotMonitor;
+    private BridgeSetup? _setup;
+    private Task _holding = Task.CompletedTask;
+    private string? _datapathLimits;
+    private bool _needsPurge;
 
     /// <summary>ADDRESS:PORT of each collector that gets samples of the bridge's packets.</summary>
     public ImmutableArray<string> SFlowTargets { get; init; } = [];
@@ -39,6 +43,8 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
     public Action? FlowsMeddled { get; set; }
 
     public bool IsConnected => _db is { Monitor.IsCurrent: true } && _openFlow is { Disconnected.IsCompleted: false };
+
+    public string? BridgeFault { get; private set; }
 
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports =>
         _ports?.ByName ?? ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
@@ -116,7 +122,7 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
             Drain();
         });
 
-    public Task ChangeFlowsAsync(
+    public async Task ChangeFlowsAsync(
         ImmutableArray<Flow> removed, ImmutableArray<Flow> added, GroupChange groups, CancellationToken cancellationToken)
     {
         BridgeChange[] changes =
@@ -124,7 +130,8 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
             .. groups.Set.Select(GroupMod.Set), .. removed.Select(f => FlowMod.DeleteStrict(f.Key)), .. added.Select(FlowMod.Add),
             .. groups.Deleted.Select(GroupMod.Delete),
         ];
-        return OpenFlowAsync($"change {removed.Length + added.Length} flows", connection => connection.ApplyBundleAsync(changes, cancellationToken));
+        await OpenFlowAsync($"change {removed.Length + added.Length} flows", connection => connection.ApplyBundleAsync(changes, cancellationToken));
+        PurgeSoon();
     }
 
     public async Task<ImmutableArray<Flow>> DumpFlowsAsync(ulong? cookie, CancellationToken cancellationToken)
@@ -168,40 +175,42 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
     public Task DeleteMeterAsync(uint meter, CancellationToken cancellationToken) =>
         OpenFlowAsync($"delete meter {meter}", connection => connection.DeleteMeterAsync(meter, cancellationToken));
 
-    // Send all requests at once: Open vSwitch answers them together in one turn of its main loop, and a turn takes longer with more ports.
-    public Task FlushConnectionsAsync(int zone, IpAddress address, CancellationToken cancellationToken) => _cannotFlush
-        ? Task.CompletedTask
-        : Task.WhenAll(ConnectionFlush.For((ushort)zone, address).Select(flush => FlushAsync(flush, address, cancellationToken)));
+    public Task FlushConnectionsAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
+        OpenFlowAsync($"flush the connections of {addresses.Length} addresses", connection => TableOf(connection).FlushAsync(addresses, cancellationToken));
 
-    public Task FlushConnectionsAsync(CtFlush connections, CancellationToken cancellationToken) => _cannotFlush
-        ? Task.CompletedTask
-        : FlushAsync(connections, IpAddress.From((connections.Original.Destination ?? connections.Reply.Source)!), cancellationToken);
+    public Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken) =>
+        OpenFlowAsync("flush connections", connection => TableOf(connection).FlushAsync(filters, cancellationToken));
 
     public async ValueTask DisposeAsync()
     {
+        await _closing.CancelAsync();
         _changes?.Dispose();
         if (_openFlow is not null)
             await _openFlow.DisposeAsync();
-        if (_db is not null)
-            await _db.DisposeAsync();
+        if (_db is null)
+            return;
+        await ReleaseKernelFlowsAsync(_db);
+        await _db.DisposeAsync();
     }
 
-    private Task FlushAsync(CtFlush flush, IpAddress address, CancellationToken cancellationToken) =>
-        OpenFlowAsync($"flush connections of {address}", async connection =>
-        {
-            try
-            {
-                await connection.FlushConnectionsAsync(flush, cancellationToken);
-            }
-            catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
-            {
-                if (_cannotFlush)
-                    return;
-                _cannotFlush = true;
-                notice($"Open vSwitch {Version} can't flush connections ({e.ErrorName}); "
-                    + "a new pod may inherit its address's old connections until they time out");
-            }
-        });
+    private IConnectionTable TableOf(OpenFlowConnection connection) => DatapathTypes.IsKernel(_bridge!.DatapathType)
+        ? new KernelConnectionTable(FlushFailed)
+        : new UserspaceConnectionTable(connection, _bridge.DatapathType, runDirectory, FlushFailed);
+
+    private void FlushFailed(string reason) =>
+        NoticeOnce("flush", $"connections can't be flushed ({reason}); a new pod may inherit its address's old connections until they time out");
+
+    private void NoticeOnce(string subject, string message)
+    {
+        if (_noticed.Add(subject))
+            notice(message);
+    }
+
+    private void PurgeSoon()
+    {
+        if (_needsPurge)
+            _purge.Schedule(_closing.Token);
+    }
 
     private PortSpec SpecOf(WantedPort port)
     {
@@ -243,6 +252,11 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
         try
         {
             await work(_openFlow);
+        }
+        catch (OpenFlowException e) when (e is { Failure: OpenFlowFailure.Refused, IsTransient: false } or { ErrorName: "OFPFMFC_TABLE_FULL" })
+        {
+            var limits = e.ErrorName.EndsWith("_DATAPATH_SUPPORT", StringComparison.Ordinal) && _datapathLimits is not null ? $" ({_datapathLimits})" : "";
+            throw new SwitchException(operation, $"{e.ErrorName}{limits} for {e.Change?.ToString() ?? e.Operation}", isTransient: false, e) { IsRefusal = true };
         }
         catch (OpenFlowException e)
         {

@@ -13,8 +13,8 @@ public static class ConnectionFlush
     private static readonly ImmutableArray<byte> PortedProtocols = [6, 17, 132];
 
     /// <summary>
-    /// The requests that forget an address's connections in a zone: as client, as server, and as the endpoint behind a
-    /// translated address.
+    /// The requests that forget an address's connections in a zone: as client, and as server under whatever address the client
+    /// asked for.
     /// </summary>
     /// <remarks>
     /// IPv6 requests always name a protocol. Without one, the userspace datapath of Open vSwitch 3.1.0 aborts, and ovs-vswitchd with it, when a flush
@@ -30,7 +30,6 @@ public static class ConnectionFlush
             var any = new CtFlush { Zone = zone, Protocol = protocol };
             var of = address.ToNet();
             requests.Add(any with { Original = new CtTuple { Source = of } });
-            requests.Add(any with { Original = new CtTuple { Destination = of } });
             requests.Add(any with { Reply = new CtTuple { Source = of } });
         }
 

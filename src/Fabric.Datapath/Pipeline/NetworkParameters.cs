@@ -33,6 +33,9 @@ public sealed record NetworkParameters
     /// </summary>
     public required ImmutableArray<IpAddress> LocalVteps { get; init; }
 
+    /// <summary>Those of <see cref="LocalVteps"/> that the tunnel port can use; null: all.</summary>
+    public ImmutableArray<IpAddress>? TunnelEndpoints { get; init; }
+
     /// <summary>Whether packets to peers name the own VTEP. Routing chooses it otherwise, and may choose another of the machine's addresses.</summary>
     public bool SetsTunnelSource { get; init; }
 

@@ -49,7 +49,7 @@ public static class PeerFlows
 
     /// <summary>The peer's VTEPs that this node reaches, each with the own one of the family.</summary>
     internal static List<(IpAddress Vtep, IpAddress Own)> Ways(NetworkParameters network, Peer peer) =>
-        [.. from vtep in peer.Vteps from own in network.LocalVteps where own.IsV6 == vtep.IsV6 select (vtep, own)];
+        [.. from vtep in peer.Vteps from own in network.TunnelEndpoints ?? network.LocalVteps where own.IsV6 == vtep.IsV6 select (vtep, own)];
 
     // Match the destination too. A pod behind a peer's masquerading may forge a packet to another address of this node, and it would come from the
     // peer's VTEP. No guard at its source knows all addresses of all nodes.

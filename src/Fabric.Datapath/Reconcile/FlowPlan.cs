@@ -15,6 +15,8 @@ namespace Fabric.Datapath.Reconcile;
 /// </remarks>
 public sealed class FlowPlan
 {
+    internal const string NetworkKind = "network";
+
     private readonly Dictionary<AttachmentId, (PortEvent.AttachmentRequested Request, PersistenceId Owner)> _ports = [];
     private readonly Dictionary<NodeName, (TunnelEvent.TunnelOpened Tunnel, PersistenceId Owner)> _tunnels = [];
     private Plan _plan = Plan.Empty;
@@ -46,6 +48,12 @@ public sealed class FlowPlan
 
     /// <summary>The flows that drop what waits for <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _policies?.Waiting ?? [];
+
+    /// <summary>The flows by which policies select an attachment, as of the last plan.</summary>
+    internal IEnumerable<FlowKey> PolicyFlowsOf(AttachmentId attachment) => _policies?.FlowsOf(attachment) ?? [];
+
+    /// <summary>The numbers of the rules that share a flow of policies, as of the last plan.</summary>
+    internal IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _policies?.RulesOf(owner, flow) ?? [];
 
     /// <summary>The flows by the entity that is their cause; one whose input is unchanged since the last call gets the very same array.</summary>
     public Plan For(NodeState state)
@@ -124,7 +132,7 @@ public sealed class FlowPlan
     }
 
     /// <summary>The owner of a virtual network's own flows.</summary>
-    public static PersistenceId OwnerOf(NetworkName network) => new("network", network.Value);
+    public static PersistenceId OwnerOf(NetworkName network) => new(NetworkKind, network.Value);
 
     private void PlanTunnels(ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels)
     {
@@ -243,6 +251,7 @@ public sealed class FlowPlan
         TunnelPort = bridge.TunnelOfPort,
         OverlayUdpPort = (ushort)bridge.OverlayPort,
         LocalVteps = bridge.Vteps,
+        TunnelEndpoints = TunnelPortShape.EndpointsOf(bridge),
         SetsTunnelSource = bridge.SetsTunnelSource,
         CauseSet = cause,
         IsRouted = joined.IsRouted,
@@ -266,6 +275,7 @@ public sealed class FlowPlan
         TunnelPort = bridge.TunnelOfPort,
         OverlayUdpPort = (ushort)bridge.OverlayPort,
         LocalVteps = bridge.Vteps,
+        TunnelEndpoints = TunnelPortShape.EndpointsOf(bridge),
         SetsTunnelSource = bridge.SetsTunnelSource,
         Gateway = new GatewayEndpoint
         {

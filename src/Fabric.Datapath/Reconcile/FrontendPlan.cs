@@ -53,7 +53,16 @@ internal sealed class FrontendPlan(
     private ImmutableArray<Flow> ForHost() => scope != ServiceScope.All ? []
         : HostServiceFlows.For(network, _own.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
 
-    private static PersistenceId OwnerOf(ServiceFrontend frontend) => new(Kind, frontend.Id.ToString(CultureInfo.InvariantCulture));
+    /// <summary>The owner of the flows that lead to a group.</summary>
+    public static PersistenceId OwnerOf(GroupDescription group) => OwnerOf(group.Id & ServiceFrontend.MostId);
+
+    /// <summary>The frontend whose flows an owner has; null if it has those of none.</summary>
+    public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>
+        owner.Kind == Kind ? services.Find(uint.Parse(owner.Key, CultureInfo.InvariantCulture)) : null;
+
+    private static PersistenceId OwnerOf(ServiceFrontend frontend) => OwnerOf(frontend.Id);
+
+    private static PersistenceId OwnerOf(uint frontend) => new(Kind, frontend.ToString(CultureInfo.InvariantCulture));
 
     private static ImmutableArray<PlannedFlow> Planned(ImmutableArray<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 }

@@ -11,6 +11,12 @@ public interface IReconcileObserver
 
     void PassFailed(string operation, string message);
 
+    /// <summary>Called once for a refusal, however often it is tried again.</summary>
+    void FlowsRefused(FlowRefusal refusal);
+
+    /// <summary>Called when the last refused flow has been accepted or is no longer wanted.</summary>
+    void NoFlowsRefused();
+
     void DriftFound(int foreign, int missing, bool repaired);
 
     void PathChanged(PeerPath path);

@@ -64,6 +64,10 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, bool logsD
         where part.Key.Table == (byte)PipelineTable.MidStream
         select (part.Key, pod.Key);
 
+    public IEnumerable<FlowKey> FlowsOf(AttachmentId attachment) => _pods.GetValueOrDefault(attachment)?.Parts.Select(part => part.Key) ?? [];
+
+    public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _flows.RulesOf(owner, flow);
+
     /// <summary>All policies' flows follow from one stream, of which the node's journal has copies.</summary>
     private static ulong? CookieOf(NodeState state)
     {

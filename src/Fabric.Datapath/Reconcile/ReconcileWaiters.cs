@@ -81,6 +81,8 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
             return waiter.Completion.TrySetException(
                 new SwitchException($"add port {port.Request.HostInterface}", refusal, isTransient: false));
         }
+        if (reconciler.IsInStep && reconciler.RefusalOf(waiter.Attachment) is { } refusedFlows)
+            return waiter.Completion.TrySetException(new SwitchException("add flows", refusedFlows, isTransient: false));
         if (!reconciler.IsInStep || !ovs.Ports.TryGetValue(port.Request.HostInterface, out var there))
             return false;
         if (there.Error is { Length: > 0 } error)
@@ -99,8 +101,7 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
             return waiter.Completion.TrySetCanceled();
         var gone = reconciler.IsInStep
             && !reconciler.Programmed.HasAny(Port.Id(waiter.Attachment))
-            && reconciler.HasFlushed(waiter.Attachment)
-            && (waiter.Until == Until.Silent || !ovs.Ports.Values.Any(p => p.Attachment == waiter.Attachment));
+            && (waiter.Until == Until.Silent || reconciler.HasFlushed(waiter.Attachment) && !ovs.Ports.Values.Any(p => p.Attachment == waiter.Attachment));
         return gone && waiter.Completion.TrySetResult(null);
     }
 }

@@ -4,6 +4,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -23,7 +24,9 @@ public sealed partial class Reconciler
     private async Task ResyncAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
     {
         await CompareAsync(bridge, _plan.For(state), Served(state), recordsDrift: false, _lostBecause, cancellationToken);
+        await _switch.FlowsRestoredAsync(cancellationToken);
         _needsResync = false;
+        Fault = null;
         _patience.Back();
     }
 
@@ -42,10 +45,26 @@ public sealed partial class Reconciler
         var comparison = FlowComparison.Of(actual, wanted);
         var sent = _time.GetUtcNow();
         var repairs = RepairsDrift || !recordsDrift;
-        if (repairs && !(comparison.IsEqual && missing.IsEmpty && kept.IsEmpty))
+        // The groups of a refused Service are sent when it is tried again.
+        if (recordsDrift)
+            missing = [.. missing.Where(group => !_refusedFlows.Has(FrontendPlan.OwnerOf(group)))];
+        var needsChange = repairs && !(comparison.IsEqual && missing.IsEmpty && kept.IsEmpty);
+        var (added, groups) = ((ImmutableArray<Flow>)[.. comparison.Missing.Select(f => f.Flow), .. kept], new GroupChange(missing, []));
+        if (recordsDrift)
         {
-            await _switch.ChangeFlowsAsync(
-                comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. kept], new GroupChange(missing, []), cancellationToken);
+            // If a repair is refused, the pass fails, and the resynchronization that follows isolates the refusal.
+            if (needsChange)
+                await _switch.ChangeFlowsAsync(comparison.ToRemove, added, groups, cancellationToken);
+        }
+        else
+        {
+            var refused = needsChange ? await _sender.SendAsync(comparison.ToRemove, added, groups, plan, cancellationToken) : [];
+            plan = RecordRefusals(plan, refused, comparison.Foreign, _fold.State);
+            if (!refused.IsEmpty)
+            {
+                wanted = [.. plan.Values.SelectMany(f => f)];
+                comparison = FlowComparison.Of(actual, wanted);
+            }
         }
         ConfirmGroups(services);
         await DeleteForeignGroupsAsync(bridge, foreign, missing, repairs, cancellationToken);

@@ -26,11 +26,13 @@ public sealed partial class Reconciler
     private static ServiceState Served(NodeState state) => state.Services.Scope == ServiceScope.Off ? ServiceState.Empty : state.Services;
 
     /// <summary>What must change of the groups, so that they are those of a state.</summary>
-    private GroupChange GroupsTo(ServiceState services)
+    /// <param name="retried">Owners that were refused, whose groups may be missing.</param>
+    private GroupChange GroupsTo(ServiceState services, ImmutableArray<PersistenceId> retried)
     {
-        if (ReferenceEquals(services, _grouped))
+        if (ReferenceEquals(services, _grouped) && retried.IsEmpty)
             return GroupChange.None;
         var set = ImmutableArray.CreateBuilder<GroupDescription>();
+        set.AddRange(retried.SelectMany(owner => GroupsOf(FrontendPlan.FrontendOf(owner, services), services.Scope)));
         var deleted = ImmutableArray.CreateBuilder<uint>();
         foreach (var change in services.ChangesSince(_grouped))
         {
@@ -48,7 +50,7 @@ public sealed partial class Reconciler
     /// <summary>The bridge has the groups of a state.</summary>
     private void ConfirmGroups(ServiceState services)
     {
-        _misled.AddRange(services.ChangesSince(_grouped).SelectMany(change => ConnectionFlush.ForDatagrams(change, services.Scope)));
+        _connections.Add(services.ChangesSince(_grouped).SelectMany(change => ConnectionFlush.ForDatagrams(change, services.Scope)));
         _grouped = services;
     }
 

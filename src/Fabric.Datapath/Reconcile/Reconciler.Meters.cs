@@ -43,6 +43,11 @@ public sealed partial class Reconciler
                 _plan.LogsDrops = false;
                 continue;
             }
+            catch (SwitchException e) when (e.IsRefusal)
+            {
+                // Open vSwitch then refuses the flow that leads through the meter, which fails this pod alone.
+                continue;
+            }
             _meters = _meters.SetItem(meter.Id, meter);
         }
     }

@@ -19,7 +19,8 @@ public sealed partial class Reconciler
     {
         if (WatchesPaths ? !isDue && ReferenceEquals(_pathsFor, state.Tunnels) : _switch.Paths.IsEmpty)
             return;
-        if (await _switch.WatchPathsAsync(WatchesPaths ? [.. PathsTo(state.Tunnels.Values, bridge.Vteps)] : [], cancellationToken))
+        var own = TunnelPortShape.EndpointsOf(bridge);
+        if (await _switch.WatchPathsAsync(WatchesPaths ? [.. PathsTo(state.Tunnels.Values, own)] : [], cancellationToken))
         {
             _pathsFor = state.Tunnels;
         }

@@ -3,6 +3,8 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
+    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -26,6 +28,9 @@ public sealed partial class Reconciler
     private readonly IReconcileObserver _observer;
     private readonly ReconcileWaiters _waiters;
     private readonly SwitchPatience _patience;
+    private readonly FlowSender _sender;
+    private readonly ConnectionCleanup _connections;
+    private readonly RefusedFlows _refusedFlows = new();
     private readonly AsyncSignal _wake = new();
     private readonly HashSet<InterfaceName> _links = [];
     private readonly Dictionary<InterfaceName, string> _refused = [];
@@ -52,6 +57,8 @@ public sealed partial class Reconciler
         _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(fold, ovs, this);
         _patience = new SwitchPatience(time, Loop);
+        _sender = new FlowSender(ovs);
+        _connections = new ConnectionCleanup(ovs, OnFlushed);
         ovs.Changed = OnSwitchChanged;
         ovs.FlowsMeddled = OnFlowsMeddled;
     }
@@ -66,7 +73,13 @@ public sealed partial class Reconciler
     public event Action? Reconciled;
 
     /// <summary>Whether Open vSwitch has been brought in step since the session came up.</summary>
-    public bool IsInStep => _switch.IsConnected && !_needsResync;
+    public bool IsInStep => _switch is { IsConnected: true, BridgeFault: null } && !_needsResync;
+
+    /// <summary>Why the last pass failed; null while <see cref="IsInStep"/>, and before the first failure.</summary>
+    public string? Fault { get; private set; }
+
+    /// <summary>The objects whose flows Open vSwitch refuses. Each is tried again when it changes, and at every audit.</summary>
+    public ImmutableArray<FlowRefusal> Refusals { get; private set; } = [];
 
     /// <summary>Cancelled once Open vSwitch has been away for so long that nobody should wait for it any more.</summary>
     public CancellationToken SwitchOverdue => _patience.Overdue;
@@ -118,17 +131,25 @@ public sealed partial class Reconciler
     /// <summary>Why the port can't be added, or null.</summary>
     internal string? RefusalOf(InterfaceName name) => _refused.GetValueOrDefault(name);
 
+    /// <summary>Why the attachment can't have its flows, or null.</summary>
+    internal string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refusedFlows.Parts, _fold.State, _plan);
+
+    /// <summary>Whether the connections of a detaching attachment's addresses have been flushed.</summary>
+    internal bool HasFlushed(AttachmentId attachment) =>
+        !_fold.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Unplumbing && !IsDetachedEarly(attachment)
+        || _connections.HasFlushed(port);
+
     /// <summary>Completes once the attachment's port is open with its number and its flows are confirmed.</summary>
-    /// <exception cref="SwitchException">Open vSwitch could not open the device.</exception>
+    /// <exception cref="SwitchException">Open vSwitch could not open the device, or refused the flows.</exception>
     /// <exception cref="OperationCanceledException">The attachment is not wanted any more.</exception>
     public Task<SwitchPort> WhenForwardingAsync(AttachmentId attachment, CancellationToken cancellationToken) =>
         _waiters.WhenForwardingAsync(attachment, cancellationToken);
 
-    /// <summary>Completes once the attachment has neither flows nor connections any more. Its port may still exist, but nothing passes it.</summary>
+    /// <summary>Completes once the attachment has no flows any more. Its port may still exist, but nothing passes it.</summary>
     public Task WhenSilentAsync(AttachmentId attachment, CancellationToken cancellationToken) =>
         _waiters.WhenSilentAsync(attachment, cancellationToken);
 
-    /// <summary>Completes once nothing of the attachment is left in Open vSwitch.</summary>
+    /// <summary>Completes once nothing of the attachment is left in Open vSwitch, its connections included.</summary>
     public Task WhenGoneAsync(AttachmentId attachment, CancellationToken cancellationToken) =>
         _waiters.WhenGoneAsync(attachment, cancellationToken);
 
@@ -171,6 +192,7 @@ public sealed partial class Reconciler
             catch (SwitchException e) when (e.IsTransient || _wasInStep)
             {
                 _observer.PassFailed(e.Operation, e.Message);
+                Fault = $"{e.Operation}: {e.Message}";
                 Lost(e.Message);
                 await Task.Delay(pause, _time, cancellationToken);
                 pause = pause * 2 > LongestPause ? LongestPause : pause * 2;
@@ -185,7 +207,15 @@ public sealed partial class Reconciler
     {
         if (!_switch.IsConnected)
             Lost("the connection to Open vSwitch was lost");
+        else if (_switch.BridgeFault is { } fault)
+            Lost(fault);
         TellOfPaths();
+        _waiters.Settle();
+        Wake();
+    }
+
+    private void OnFlushed()
+    {
         _waiters.Settle();
         Wake();
     }
@@ -210,8 +240,9 @@ public sealed partial class Reconciler
         _auditDue = false;
         _waiters.AuditBegins();
         _metersMayDiffer |= isAudit || !IsInStep;
-        if (!_switch.IsConnected || _needsResync)
+        if (!IsInStep)
         {
+            _refusedFlows.RetryAll();
             await _switch.ConnectAsync(bridge, cancellationToken);
             _plan.LogsDrops = LogsDrops && _switch.HasMeters;
             // Take one state for both: a flow whose meter is missing would be refused.
@@ -224,6 +255,7 @@ public sealed partial class Reconciler
         {
             await SetMetersAsync(Wanted(), cancellationToken);
             await CompareAsync(bridge, _plan.For(Wanted()), _grouped, recordsDrift: true, "drift", cancellationToken);
+            _refusedFlows.RetryAll();
         }
         // The port that had the name may be gone.
         if (resynced || isAudit)
@@ -234,7 +266,7 @@ public sealed partial class Reconciler
         await SetMetersAsync(state, cancellationToken);
         await ChangeFlowsAsync(bridge, state, cancellationToken);
         await DeleteMetersAsync(state, cancellationToken);
-        await FlushConnectionsAsync(bridge, state, cancellationToken);
+        _connections.Begin(bridge, state, cancellationToken);
         _waiters.Settle();
         await FinishAddingAsync();
         await RemovePortsAsync(state, cancellationToken);
@@ -315,11 +347,13 @@ public sealed partial class Reconciler
 
     private async Task ChangeFlowsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
     {
-        var change = Programmed.ChangeTo(_plan.For(state));
+        var plan = _plan.For(state);
+        var change = Programmed.ChangeTo(_refusedFlows.Without(plan));
         var services = Served(state);
-        var groups = GroupsTo(services);
+        var groups = GroupsTo(services, _refusedFlows.DueIn(plan));
         if (change.IsEmpty && groups.IsEmpty)
         {
+            RecordRefusals(plan, [], [], state);
             Programmed.Confirm(change);
             ConfirmGroups(services);
             return;
@@ -328,7 +362,10 @@ public sealed partial class Reconciler
         // Look up the cause now: events that are folded while Open vSwitch works belong to later changes.
         var cause = CauseOf(change.Owners);
         var (removed, added) = Programmed.ToSend(change);
-        await _switch.ChangeFlowsAsync(removed, added, groups, cancellationToken);
+        var refused = await _sender.SendAsync(removed, added, groups, change.Plan, cancellationToken);
+        var onBridge = RecordRefusals(plan, refused, change.Removed, state);
+        if (!refused.IsEmpty)
+            change = Programmed.ChangeTo(onBridge);
         Programmed.Confirm(change);
         ConfirmGroups(services);
         if (change.IsEmpty)
@@ -340,6 +377,22 @@ public sealed partial class Reconciler
             // Include the texts of removed flows: compaction may drop the append that brought them before it drops this one.
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
+    }
+
+    /// <inheritdoc cref="RefusedFlows.Record"/>
+    private Plan RecordRefusals(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before, NodeState state)
+    {
+        var known = _refusedFlows.Parts;
+        var onBridge = _refusedFlows.Record(plan, refused, before);
+        if (known == _refusedFlows.Parts)
+            return onBridge;
+        var now = FlowRefusal.Of(_refusedFlows.Parts, state, _plan);
+        foreach (var refusal in now.Except(Refusals))
+            _observer.FlowsRefused(refusal);
+        if (now.IsEmpty && !Refusals.IsEmpty)
+            _observer.NoFlowsRefused();
+        Refusals = now;
+        return onBridge;
     }
 
     /// <summary>The cause of a change of flows. A detachment that the journal does not have yet has only its request as cause.</summary>

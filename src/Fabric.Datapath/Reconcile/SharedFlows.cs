@@ -43,6 +43,9 @@ internal sealed class SharedFlows(bool logsDrops)
         }
     }
 
+    /// <summary>The rules that have a part in a flow.</summary>
+    public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Rules ?? [];
+
     /// <summary>The flows of each owner that has changed since the last call; none: the owner is gone.</summary>
     public IEnumerable<(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows)> TakeChanges(ulong cookie)
     {
@@ -61,6 +64,8 @@ internal sealed class SharedFlows(bool logsDrops)
         private PlannedFlow? _made;
 
         public bool IsEmpty => _parts.Count == 0;
+
+        public IEnumerable<uint> Rules => _parts.Select(p => p.Part.Rule).Where(rule => rule != 0);
 
         /// <returns>Whether the part is new.</returns>
         public bool Add(PolicyPart part)

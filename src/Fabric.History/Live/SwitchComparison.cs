@@ -93,7 +93,7 @@ public static class SwitchComparison
         return
         [
             new(bridge.Gateway.Value, bridge.GatewayOfPort, "internal", ImmutableSortedDictionary<string, string>.Empty, because),
-            new(bridge.TunnelPort.Value, bridge.TunnelOfPort, TunnelPortShape.TypeOf(bridge.Overlay), TunnelPortShape.OptionsOf(bridge), because),
+            new(bridge.TunnelPort.Value, bridge.TunnelOfPort, TunnelPortShape.TypeOf(bridge), TunnelPortShape.OptionsOf(bridge), because),
         ];
     }
 

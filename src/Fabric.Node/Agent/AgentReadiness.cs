@@ -40,9 +40,11 @@ public sealed class AgentReadiness(
             return NotAvailable($"the cluster store has not confirmed this node's pod CIDR since the boot: {store.Fault ?? "asking"}");
         if (!reconciler.IsInStep)
         {
-            const string Reason = "Open vSwitch does not answer, or is not in step yet";
-            return state.Ports.IsEmpty ? NotAvailable(Reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, Reason);
+            var reason = "Open vSwitch does not answer, or is not in step yet" + (reconciler.Fault is { } cause ? $": {cause}" : "");
+            return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         }
+        if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)
+            return NotAvailable(refusal.ToString());
         if (gateway.Fault is { } trouble)
             return NotAvailable($"the gateway device: {trouble}");
         return PoolFault(state) ?? Readiness.Ready;

@@ -96,6 +96,10 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
         _lastFailure = failure;
     }
 
+    public void FlowsRefused(FlowRefusal refusal) => log.Warn(refusal.ToString());
+
+    public void NoFlowsRefused() => log.Info("Open vSwitch refuses no flows any more");
+
     public void DriftFound(int foreign, int missing, bool repaired)
     {
         metrics?.DriftFound();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Cluster;
+using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
@@ -90,8 +91,16 @@ public static class NodeAnswers
             conditions.Add($"the other agents: {alone}");
         if (facts.UnderlayFault is { } fault)
             conditions.Add($"the underlay: {fault}");
+        if (PeersOfOtherFamily(facts.State) is { Length: > 0 } peers)
+        {
+            conditions.Add($"there is no tunnel to {string.Join(", ", peers.Take(10))}{(peers.Length > 10 ? " …" : "")}: no underlay address of theirs is of an "
+                + "IP family that this node's tunnel port carries (GRE on the kernel datapath carries one, IPv4 if there is one); set --underlay-address");
+        }
         if (facts.AddressFault is { } unanswered)
             conditions.Add(unanswered);
+        conditions.AddRange(facts.Refusals.Take(10).Select(refusal => refusal.ToString()));
+        if (facts.Refusals.Length > 10)
+            conditions.Add($"Open vSwitch refused flows of {facts.Refusals.Length - 10} more objects; the agent's log names them");
         if (facts.Tracker?.Fault is { } full)
             conditions.Add(full);
         if (facts.OthersRoutes is { } others)
@@ -109,6 +118,10 @@ public static class NodeAnswers
         }
         return conditions.ToImmutable();
     }
+
+    private static NodeName[] PeersOfOtherFamily(NodeState state) => state.Bridge.Configured is { } bridge && TunnelPortShape.EndpointsOf(bridge) is var own
+        ? [.. state.Tunnels.Values.Where(t => !t.Vteps.Any(vtep => own.Any(o => o.IsV6 == vtep.IsV6))).Select(t => t.Peer)]
+        : [];
 
     private static AgentEntry? Agent(NodeName node, RemotingFacts? remoting) =>
         remoting?.Members.FirstOrDefault(m => m.Node == node.Value) is { } seen

@@ -43,6 +43,9 @@ public sealed record NodeFacts(
     /// <summary>Which routes of others lead to addresses of the cluster's pods, and what that means; null if there are none.</summary>
     public string? OthersRoutes { get; init; }
 
+    /// <summary>The objects whose flows Open vSwitch refuses.</summary>
+    public ImmutableArray<FlowRefusal> Refusals { get; init; } = [];
+
     /// <summary>Null if this agent takes no part in the cluster of agents.</summary>
     public RemotingFacts? Remoting { get; init; }
 

@@ -55,6 +55,7 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
             [], ovs.Paths, [], host.Restarts, cluster.Read())
         {
             UnderlayFault = underlay.Fault,
+            Refusals = reconciler.Refusals,
             OthersRoutes = gateway.OthersRoutes,
             Remoting = remoting?.Read(),
         },

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Fabric.Cluster;
 using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
@@ -30,6 +32,11 @@ internal static class KubernetesFeature
             return new PodsLeftBehind(() => pods.All, s.GetRequiredService<AgentLog>());
         }).AddFacts<PodsLeftBehind>()
         .AddPart<KubernetesReports>()
+        .AddPart(s =>
+        {
+            var reconciler = s.GetRequiredService<Reconciler>();
+            return s.Make<RefusalEvents>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ImmutableArray<FlowRefusal>>)(() => reconciler.Refusals));
+        })
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();

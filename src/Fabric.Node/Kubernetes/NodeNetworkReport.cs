@@ -31,7 +31,7 @@ public static class NodeNetworkReport
             [
                 .. ((ObjectCondition[])
                     [Ready(facts, before), Store(facts, before), .. Agents(facts, before), .. Installed(facts, before), .. LeftBehind(facts, before),
-                        .. Tracker(facts, before)])
+                        .. Tracker(facts, before), .. Refused(facts, before)])
                     .Select(c => c with { Message = KubectlCommands.In(c.Message!, node.Options.NodeName) }),
             ],
             facts.At);
@@ -93,6 +93,10 @@ public static class NodeNetworkReport
     /// <summary>Named as the conditions of a Node that has not enough memory or disk.</summary>
     private static ObjectCondition[] Tracker(NodeFacts facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
+
+    private static ObjectCondition[] Refused(NodeFacts facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]
+        ? [Condition("FlowsRefused", "True", "Refused", $"{first}{(more.IsEmpty ? "" : $"; and of {more.Length} more objects")}", facts.At, before)]
+        : [];
 
     private static ObjectCondition[] Installed(NodeFacts facts, NodeNetworkStatus? before) => facts switch
     {

@@ -26,6 +26,9 @@ public abstract class SwitchBench
     /// <summary>Somebody else's group of type all with one bucket, which outputs to port 9.</summary>
     public abstract void AddGroup(uint id);
 
+    /// <summary>As <c>ovs-vsctl del-port</c>.</summary>
+    public abstract void DeletePort(InterfaceName name);
+
     public abstract bool HasPort(InterfaceName name);
 
     public abstract void StopVswitchd();

@@ -27,6 +27,8 @@ internal sealed class OvsSwitchBench(ScratchOvs ovs) : SwitchBench, IAsyncDispos
 
     public override void AddGroup(uint id) => ovs.Ofctl("add-group", Bridge.Bridge, $"group_id={id},type=all,bucket=output:9");
 
+    public override void DeletePort(InterfaceName name) => ovs.Vsctl("del-port", name.Value);
+
     public override bool HasPort(InterfaceName name) =>
         ovs.Vsctl("--no-wait", "list-ports", Bridge.Bridge).Split('\n').Contains(name.Value);
 

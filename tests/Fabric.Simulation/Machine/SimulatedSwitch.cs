@@ -13,6 +13,7 @@ internal sealed class SimulatedSwitch : ISwitch
     private readonly SimulatedMachine _machine;
     private readonly SwitchState _state;
     private int _generation = -1;
+    private InterfaceName[] _ownPorts = [];
 
     public SimulatedSwitch(SimulationRun run, SimulatedProcess process, SimulatedMachine machine)
     {
@@ -36,6 +37,8 @@ internal sealed class SimulatedSwitch : ISwitch
 
     public ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
 
+    public string? BridgeFault => IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
+
     public Action? Changed { get; set; }
 
     public Action? FlowsMeddled { get; set; }
@@ -57,9 +60,13 @@ internal sealed class SimulatedSwitch : ISwitch
         }
         await StepAsync("open the bridge", cancellationToken);
         _generation = _state.Generation;
+        _ownPorts = [bridge.Gateway, bridge.TunnelPort];
         IsConnected = true;
         Refresh();
     }
+
+    // The model has no kernel flows that a restart could keep.
+    public Task FlowsRestoredAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
     {
@@ -118,9 +125,11 @@ internal sealed class SimulatedSwitch : ISwitch
         RequireSession("change flows");
         var there = _state.Groups.Keys.Concat(groups.Set.Select(g => g.Id)).ToHashSet();
         if (added.FirstOrDefault(f => f.Actions.OfType<GroupAction>().Any(a => !there.Contains(a.Id))) is { } refused)
-            throw new SwitchException("change flows", $"{refused}: OFPBAC_BAD_OUT_GROUP", isTransient: false);
+            throw new SwitchException("change flows", $"{refused}: OFPBAC_BAD_OUT_GROUP", isTransient: false) { IsRefusal = true };
         if (added.FirstOrDefault(f => f.Actions.OfType<MeterAction>().Any(a => !_state.Meters.ContainsKey(a.Id))) is { } unmetered)
-            throw new SwitchException("change flows", $"{unmetered}: OFPMMFC_INVALID_METER", isTransient: false);
+            throw new SwitchException("change flows", $"{unmetered}: OFPMMFC_INVALID_METER", isTransient: false) { IsRefusal = true };
+        if (added.FirstOrDefault(_state.Refuses) is { } unwanted)
+            throw new SwitchException("change flows", $"OFPFMFC_TABLE_FULL for {unwanted}", isTransient: false) { IsRefusal = true };
         foreach (var group in groups.Set)
             _state.Groups[group.Id] = group;
         _state.Change(removed, added, this);
@@ -187,20 +196,23 @@ internal sealed class SimulatedSwitch : ISwitch
         RequireSession(operation);
     }
 
-    public async Task FlushConnectionsAsync(int zone, IpAddress address, CancellationToken cancellationToken)
+    public async Task FlushConnectionsAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken)
     {
         await StepAsync("flush", cancellationToken);
         RequireSession("flush");
-        _state.Flush(zone, address.ToString());
-        _process.Note($"connections of {address} in zone {zone} flushed");
+        foreach (var (zone, address) in addresses)
+        {
+            _state.Flush(zone, address.ToString());
+            _process.Note($"connections of {address} in zone {zone} flushed");
+        }
         await AnswerAsync("flush", cancellationToken);
     }
 
-    public async Task FlushConnectionsAsync(CtFlush connections, CancellationToken cancellationToken)
+    public async Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken)
     {
         await StepAsync("flush", cancellationToken);
         RequireSession("flush");
-        _state.Forgotten.Add(connections);
+        _state.Forgotten.AddRange(filters);
         await AnswerAsync("flush", cancellationToken);
     }
 

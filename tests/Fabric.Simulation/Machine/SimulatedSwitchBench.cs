@@ -32,6 +32,8 @@ internal sealed class SimulatedSwitchBench : SwitchBench
     public override void AddGroup(uint id) => _machine.Switch.Groups[id] = new GroupDescription(
         id, GroupType.All, [new GroupBucket(0, 0, null, null, [FlowAction.Output(9)])]);
 
+    public override void DeletePort(InterfaceName name) => _machine.Switch.TakeAway(name.Value);
+
     public override bool HasPort(InterfaceName name) => _machine.Switch.Rows.ContainsKey(name.Value);
 
     public override void StopVswitchd() => _machine.Switch.Stop();

@@ -41,6 +41,9 @@ internal sealed class SwitchState
     /// <summary>Which connections to Services it was to forget.</summary>
     public List<CtFlush> Forgotten { get; } = [];
 
+    /// <summary>The flows that it does not accept, as if their tables were full.</summary>
+    public Func<Flow, bool> Refuses { get; set; } = _ => false;
+
     /// <summary>How long a port may be in the database before it is opened; a busy ovs-vswitchd takes longer.</summary>
     public TimeSpan SlowestOpening { get; set; } = TimeSpan.FromMilliseconds(20);
 

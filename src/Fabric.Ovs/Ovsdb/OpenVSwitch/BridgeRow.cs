@@ -26,7 +26,7 @@ public sealed record BridgeRow(
     internal const string Table = "Bridge";
 
     internal static readonly OvsdbMonitorTable Columns = new(
-        Table, ["name", "datapath_type", "fail_mode", "protocols", "ports", "mirrors", "external_ids", "other_config"]);
+        Table, ["name", "datapath_type", "fail_mode", "protocols", "ports", "mirrors", "sflow", "external_ids", "other_config"]);
 
     internal static BridgeRow From(Guid uuid, OvsdbRow row) => new(
         uuid,

@@ -1,0 +1,186 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.Ovsdb;
+using Fabric.Ovs.Ovsdb.OpenVSwitch;
+
+namespace Fabric.Datapath.Drivers;
+
+/// <summary>The bridge with its settings, gateway port and tunnel port in Open vSwitch's database: creates them, and finds what differs.</summary>
+/// <param name="sFlowTargets">See <see cref="OvsSwitch.SFlowTargets"/>.</param>
+internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, ImmutableArray<string> sFlowTargets)
+{
+    private const string SFlowKey = "fabric.cni.dev/sflow";
+
+    private static readonly string[] s_settings = ["datapath_type", "fail_mode", "external_ids", "other_config", "sflow"];
+
+    private string Operation => $"set up bridge {bridge.Bridge}";
+
+    private ImmutableSortedDictionary<string, string> Owner => ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge.Bridge);
+
+    private BridgeSpec Spec => new(bridge.Bridge, bridge.DatapathType)
+    {
+        // Pin the MAC. Otherwise the bridge takes the lowest MAC of its ports, and changes it with the pods.
+        HardwareAddress = bridge.GatewayMac.ToString(),
+        OtherConfig = ImmutableSortedDictionary<string, string>.Empty.Add("disable-in-band", "true"),
+        ExternalIds = Owner,
+    };
+
+    private PortSpec[] Ports =>
+    [
+        Port(bridge.TunnelPort, bridge.TunnelOfPort) with { Type = TunnelPortShape.TypeOf(bridge), Options = TunnelPortShape.OptionsOf(bridge) },
+        // The MTU is pinned, because a pod port with a smaller one would pull the gateway's down with it.
+        Port(bridge.Gateway, bridge.GatewayOfPort) with { Type = "internal", MtuRequest = bridge.MtuBytes },
+    ];
+
+    /// <summary>Whether an interface has the form that a port asks for.</summary>
+    public static bool Fits(InterfaceRow there, PortSpec spec) =>
+        there.Type == spec.Type && there.OfPortRequest == spec.OfPortRequest && there.MtuRequest == spec.MtuRequest
+        && Same(there.Options, spec.Options) && Same(there.Bfd, spec.Bfd);
+
+    /// <summary>Creates or repairs all of it, and returns when Open vSwitch has opened the ports.</summary>
+    /// <exception cref="SwitchException">Another port is in the way, or the datapath does not exist.</exception>
+    public async Task ApplyAsync(OpenVSwitchDatabase db, CancellationToken cancellationToken)
+    {
+        RefuseClash(db.View);
+        await db.EnsureBridgeAsync(Spec, cancellationToken);
+        // The interfaces' state counts only once a running ovs-vswitchd has written it.
+        await db.WaitAppliedAsync(await db.CommitAsync(Samples(db.View.Bridges[bridge.Bridge]), cancellationToken), cancellationToken);
+        RequireDatapath(db.View);
+        var missing = ImmutableArray.CreateBuilder<PortSpec>();
+        foreach (var spec in Ports)
+        {
+            if (!await TryKeepAsync(db, spec, cancellationToken))
+                missing.Add(spec);
+        }
+        if (missing.Count > 0)
+            await db.WaitAppliedAsync(await db.AddPortsAsync(bridge.Bridge, missing.ToImmutable(), cancellationToken), cancellationToken);
+        foreach (var spec in Ports)
+        {
+            var ofPort = await db.WaitForOfportAsync(spec.Name, cancellationToken);
+            if (ofPort != spec.OfPortRequest)
+            {
+                throw new SwitchException(Operation,
+                    $"port {spec.Name} has ofport {ofPort}, not {spec.OfPortRequest}: another port of the bridge has that number", isTransient: false);
+            }
+        }
+    }
+
+    /// <summary>Whether a change may alter <see cref="FaultIn"/>. Those of pods' ports do not.</summary>
+    public bool IsAffectedBy(OvsdbRowChange change) => change.Table switch
+    {
+        "Bridge" => change is not { Before: { } before, After: { } after } || s_settings.Any(column => !before[column].Equals(after[column])),
+        "Port" or "Interface" => (change.After ?? change.Before)?["name"].Text is var name && (name == bridge.Gateway.Value || name == bridge.TunnelPort.Value),
+        _ => false,
+    };
+
+    /// <summary>What is missing or different, for an operator; null if nothing is. O(ports).</summary>
+    public string? FaultIn(OvsdbSnapshot snapshot)
+    {
+        var view = new OpenVSwitchView(snapshot);
+        if (!view.Bridges.TryGetValue(bridge.Bridge, out var row))
+            return $"bridge {bridge.Bridge} was deleted";
+        if (!OpenVSwitchTransactions.EnsureBridge(view, Spec).Operations.IsEmpty || !sFlowTargets.IsEmpty && snapshot["Bridge"][row.Uuid]["sflow"].Count == 0)
+            return $"the settings of bridge {bridge.Bridge} were changed";
+        foreach (var spec in Ports)
+        {
+            if (InterfaceOf(view, spec) is not { } there)
+                return $"port {spec.Name} was removed from bridge {bridge.Bridge}";
+            if (!Fits(there, spec) || !IsOpen(there))
+                return $"port {spec.Name} was changed{(there.Error is { Length: > 0 } error ? $": {error}" : "")}";
+        }
+        return null;
+    }
+
+    /// <summary>Without the module, ovs-vswitchd only logs that it has no datapath, and opens none of the bridge's ports.</summary>
+    private void RequireDatapath(OpenVSwitchView view)
+    {
+        if (view.Interfaces.GetValueOrDefault(bridge.Bridge) is null or { OfPort: > 0 })
+            return;
+        throw new SwitchException(Operation, $"Open vSwitch can't create a bridge with datapath type {bridge.DatapathType}; its log says why"
+            + (DatapathTypes.IsKernel(bridge.DatapathType) ? ". Load the kernel module (modprobe openvswitch), or set --datapath-type netdev" : ""),
+            isTransient: true);
+    }
+
+    /// <returns>False if the port must be added.</returns>
+    private async Task<bool> TryKeepAsync(OpenVSwitchDatabase db, PortSpec spec, CancellationToken cancellationToken)
+    {
+        if (InterfaceOf(db.View, spec) is not { } there)
+            return false;
+        if (IsOpen(there) && Fits(there with { Options = spec.Options }, spec))
+        {
+            // A tunnel takes new options in place. Recreating its port would lose packets.
+            if (!Same(there.Options, spec.Options))
+            {
+                var update = new OvsdbOperation.Update(
+                    "Interface", [OvsdbCondition.Row(there.Uuid)], OvsdbRow.Empty.With("options", OvsdbValue.TextMap(spec.Options)));
+                await db.WaitAppliedAsync(await db.CommitAsync(OvsdbTransaction.Empty.With(update), cancellationToken), cancellationToken);
+            }
+            return true;
+        }
+        await db.RemovePortsAsync(bridge.Bridge, [spec.Name], cancellationToken);
+        return false;
+    }
+
+    private InterfaceRow? InterfaceOf(OpenVSwitchView view, PortSpec spec) =>
+        view.Ports.TryGetValue(spec.Name, out var port) && view.Bridges.TryGetValue(bridge.Bridge, out var row) && row.Ports.Contains(port.Uuid)
+            ? view.Interfaces.GetValueOrDefault(spec.Name)
+            : null;
+
+    /// <summary>An internal port whose device was deleted keeps its number, and loses its MAC.</summary>
+    private static bool IsOpen(InterfaceRow there) =>
+        there.OfPort == there.OfPortRequest && there.Error is not { Length: > 0 } && (there.Type != "internal" || there.MacInUse is not null);
+
+    /// <summary>
+    /// Refuses to start beside another port with the same encapsulation and UDP port, and names it. That port would take packets away from ours, or
+    /// ours would not open ("File exists"; docs/architecture.md, overlay).
+    /// </summary>
+    private void RefuseClash(OpenVSwitchView view)
+    {
+        var type = TunnelPortShape.TypeOf(bridge);
+        foreach (var name in view.Bridges.Keys.Where(name => name != bridge.Bridge))
+        {
+            foreach (var port in view.PortsOf(name))
+            {
+                if (!view.Interfaces.TryGetValue(port.Name, out var device) || device.Type != type || IsOfVniZero(device))
+                    continue;
+                var udpPort = device.Options.GetValueOrDefault("dst_port", bridge.Overlay == OverlayKind.Geneve ? "6081" : "4789");
+                if (bridge.Overlay == OverlayKind.Gre || udpPort == bridge.OverlayPort.ToString(CultureInfo.InvariantCulture))
+                {
+                    throw new SwitchException(Operation,
+                        $"port {port.Name} of bridge {name} is a {type} tunnel{(bridge.Overlay == OverlayKind.Gre ? "" : $" on UDP port {udpPort}")} too, "
+                        + "and Open vSwitch would mix up their packets; choose another --overlay-port or --overlay",
+                        isTransient: false);
+                }
+            }
+        }
+    }
+
+    /// <summary>Open vSwitch gives a packet to the port that names its VNI before any that takes all, and Fabric never uses VNI 0.</summary>
+    private static bool IsOfVniZero(InterfaceRow device) => device.Options.GetValueOrDefault("key") == "0";
+
+    /// <summary>Sets the collectors of the options. One that an operator has set stays while the options name none.</summary>
+    private OvsdbTransaction Samples(BridgeRow row)
+    {
+        if (sFlowTargets.IsEmpty && !row.ExternalIds.ContainsKey(SFlowKey))
+            return OvsdbTransaction.Empty;
+        ImmutableArray<OvsdbCondition> here = [OvsdbCondition.Row(row.Uuid)];
+        if (sFlowTargets.IsEmpty)
+        {
+            return OvsdbTransaction.Empty.With(
+                new OvsdbOperation.Update("Bridge", here, OvsdbRow.Empty.With("sflow", OvsdbValue.EmptySet)),
+                new OvsdbOperation.Mutate("Bridge", here, [new("external_ids", OvsdbMutator.Delete, OvsdbValue.Of(SFlowKey))]));
+        }
+        var targets = OvsdbValue.Set(sFlowTargets.Select(OvsdbAtom.String));
+        return OvsdbTransaction.Empty.Insert("sFlow", OvsdbRow.Empty.With("targets", targets), out var collector).With(
+            new OvsdbOperation.Update("Bridge", here, OvsdbRow.Empty.With("sflow", collector)),
+            new OvsdbOperation.Mutate("Bridge", here, [.. OvsdbMutation.SetPairs("external_ids", OvsdbValue.TextMap([new(SFlowKey, "true")]))]));
+    }
+
+    private PortSpec Port(InterfaceName name, OfPort number) =>
+        new(name.Value) { OfPortRequest = number.Value, PortExternalIds = Owner, InterfaceExternalIds = Owner };
+
+    private static bool Same(ImmutableSortedDictionary<string, string> left, ImmutableSortedDictionary<string, string> right) =>
+        left.Count == right.Count && left.All(o => right.GetValueOrDefault(o.Key) == o.Value);
+}

@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Ovs.Unixctl;
+
+namespace Fabric.Datapath.Drivers;
+
+/// <summary>The userspace datapath's connections, which ovs-vswitchd keeps itself.</summary>
+/// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+/// <param name="failed">Receives the reason if Open vSwitch refuses; the entries then time out.</param>
+internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, string datapathType, string runDirectory, Action<string> failed) : IConnectionTable
+{
+    /// <summary>A pass over a table of this size takes ovs-vswitchd's main thread a few milliseconds.</summary>
+    private const int LargeTable = 10_000;
+
+    /// <summary>Each round that misses entries at least halves the table. The limit is for a table that traffic keeps shrinking.</summary>
+    private const int MaxRounds = 16;
+
+    public Task FlushAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
+        FlushAsync([.. addresses.SelectMany(a => ConnectionFlush.For(a.Zone, a.Address))], cancellationToken);
+
+    /// <remarks>Before version 3.1.5 a flush skips entries when its deletions make the hash table shrink. So it is repeated until it deletes nothing.</remarks>
+    public async Task FlushAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken)
+    {
+        var before = await CountAsync(cancellationToken);
+        for (var round = 0; round < MaxRounds && before != 0; round++)
+        {
+            if (!await TrySendAsync(filters, before > LargeTable, cancellationToken))
+                return;
+            var after = await CountAsync(cancellationToken);
+            // Without a count, or while traffic adds entries, the second round is the safeguard.
+            if (after == before && after is not null || round > 0 && !(after < before))
+                return;
+            before = after;
+        }
+    }
+
+    private async Task<bool> TrySendAsync(ImmutableArray<CtFlush> filters, bool isLarge, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // Requests that arrive together are served in one turn of the main loop. With a large table, ADDs must get turns in between.
+            foreach (var together in filters.Chunk(isLarge ? 1 : 64))
+                await Task.WhenAll(together.Select(filter => connection.FlushConnectionsAsync(filter, cancellationToken)));
+            return true;
+        }
+        catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
+        {
+            failed(e.ErrorName);
+            return false;
+        }
+    }
+
+    private async Task<int?> CountAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ConntrackDump.CountAsync(UnixctlClient.Find(runDirectory), datapathType, cancellationToken);
+        }
+        catch (UnixctlException)
+        {
+            // If ovs-vswitchd is gone, the flush itself fails.
+            return null;
+        }
+    }
+}

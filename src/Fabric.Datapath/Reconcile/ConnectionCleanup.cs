@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Flushes the connections that an address's next owner would inherit, and those to removed endpoints of UDP Services.</summary>
+/// <remarks>
+/// A flush reads the whole conntrack table, so it runs beside the reconciler's passes, and all that accumulates meanwhile shares the next one. Lives on the
+/// event loop.
+/// </remarks>
+/// <param name="ended">Called when a flush has ended, so that a pass begins the next one.</param>
+internal sealed class ConnectionCleanup(ISwitch ovs, Action ended)
+{
+    private readonly HashSet<(AttachmentId, int)> _flushed = [];
+    private readonly List<CtFlush> _stale = [];
+    private bool _isRunning;
+    private SwitchException? _failure;
+
+    public bool HasFlushed(PortState port) => _flushed.Contains(KeyOf(port));
+
+    public void Add(IEnumerable<CtFlush> stale) => _stale.AddRange(stale);
+
+    /// <summary>Begins a flush unless one is running.</summary>
+    /// <param name="state">A state whose flows are on the bridge, so that no packet creates the connections again.</param>
+    /// <exception cref="SwitchException">The last flush has failed. The next call repeats it.</exception>
+    public void Begin(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
+    {
+        if (_failure is { } failure)
+        {
+            _failure = null;
+            throw failure;
+        }
+        if (_isRunning)
+            return;
+        _flushed.RemoveWhere(f => !state.Ports.ContainsKey(f.Item1));
+        PortState[] ports = [.. state.Ports.Values.Where(p => p.Stage == PortStage.Unplumbing && !HasFlushed(p))];
+        if (ports.Length > 0 || _stale.Count > 0)
+            _ = FlushAsync(ports, [.. ports.SelectMany(port => AddressesOf(port, bridge, state))], cancellationToken);
+    }
+
+    private async Task FlushAsync(PortState[] ports, ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken)
+    {
+        _isRunning = true;
+        try
+        {
+            ImmutableArray<CtFlush> stale = [.. _stale];
+            if (!stale.IsEmpty)
+                await ovs.FlushConnectionsAsync(stale, cancellationToken);
+            _stale.RemoveRange(0, stale.Length);
+            if (!addresses.IsEmpty)
+                await ovs.FlushConnectionsAsync(addresses, cancellationToken);
+            _flushed.UnionWith(ports.Select(KeyOf));
+        }
+        catch (SwitchException e)
+        {
+            _failure = e;
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // The port stays in the journal, and the next agent flushes.
+            return;
+        }
+        _isRunning = false;
+        ended();
+    }
+
+    private static IEnumerable<ZonedAddress> AddressesOf(PortState port, BridgeEvent.BridgeConfigured bridge, NodeState state)
+    {
+        // A port whose network the node has left has no zone. Its connections were flushed before the node left.
+        if (state.ZoneOf(port, bridge) is not { } own)
+            return [];
+        int[] zones = own != bridge.ConntrackZone ? [own] : state.Services.Scope switch
+        {
+            ServiceScope.Off => [own],
+            ServiceScope.Pods => [own, ConntrackLayout.ServiceZone],
+            _ => [own, ConntrackLayout.ServiceZone, ConntrackLayout.MasqueradeZone],
+        };
+        return zones.SelectMany(_ => port.Addresses, (zone, address) => new ZonedAddress((ushort)zone, address.Address));
+    }
+
+    private static (AttachmentId, int) KeyOf(PortState port) => (port.Request!.Attachment, port.Request.Attempt);
+}

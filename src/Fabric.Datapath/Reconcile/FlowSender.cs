@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
+    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Sends a change as one bundle. If Open vSwitch refuses that, it finds the parts that are refused, and sends all others.</summary>
+/// <remarks>
+/// Open vSwitch names only the first refused message. Halving finds k refused parts among n with O(k log n) bundles, and sends each part O(log n) times.
+/// </remarks>
+internal sealed class FlowSender(ISwitch ovs)
+{
+    /// <param name="plan">Names the owners of the added flows.</param>
+    /// <returns>What is not on the bridge. All removals have taken effect.</returns>
+    /// <exception cref="SwitchException">The session failed, and it is not known what took effect.</exception>
+    public async Task<ImmutableArray<RefusedPart>> SendAsync(
+        ImmutableArray<Flow> removed, ImmutableArray<Flow> added, GroupChange groups, Plan plan, CancellationToken cancellationToken)
+    {
+        if (await TrySendAsync(removed, added, groups, cancellationToken) is null)
+            return [];
+        var rest = added.ToHashSet();
+        var refused = ImmutableArray.CreateBuilder<RefusedPart>();
+        // Policies stay one bundle unless the refusal is theirs, and come first, so that no pod forwards before its policies hold.
+        foreach (var kind in PartsOf(plan, rest, groups).GroupBy(part => part.Owner.Kind).OrderBy(kind => kind.Key != PolicyOwner.Kind).ToArray())
+            await SendOrSplitAsync([.. kind], refused, cancellationToken);
+        await ovs.ChangeFlowsAsync(removed, [.. added.Where(rest.Contains)], groups with { Set = [] }, cancellationToken);
+        return refused.ToImmutable();
+    }
+
+    /// <summary>An owner's flows and groups work only together. The flows of a policy's owner serve many rules and pods, so each is a part.</summary>
+    /// <param name="added">Loses the flows that have an owner in the plan.</param>
+    private static IEnumerable<BundlePart> PartsOf(Plan plan, HashSet<Flow> added, GroupChange groups)
+    {
+        var groupsOf = groups.Set.ToLookup(FrontendPlan.OwnerOf);
+        foreach (var owner in plan.Keys.Union(groupsOf.Select(g => g.Key)))
+        {
+            ImmutableArray<PlannedFlow> flows = [.. plan.GetValueOrDefault(owner, []).Where(flow => added.Remove(flow.Flow))];
+            if (owner.Kind == PolicyOwner.Kind)
+            {
+                foreach (var flow in flows)
+                    yield return new BundlePart(owner, [flow], []);
+            }
+            else if (!flows.IsEmpty || groupsOf.Contains(owner))
+            {
+                yield return new BundlePart(owner, flows, [.. groupsOf[owner]]);
+            }
+        }
+    }
+
+    private async Task SendOrSplitAsync(BundlePart[] parts, ImmutableArray<RefusedPart>.Builder refused, CancellationToken cancellationToken)
+    {
+        var groups = new GroupChange([.. parts.SelectMany(part => part.Groups)], []);
+        if (await TrySendAsync([], [.. parts.SelectMany(part => part.Flows).Select(f => f.Flow)], groups, cancellationToken) is not { } reason)
+            return;
+        if (parts is [var only])
+        {
+            refused.Add(new RefusedPart(only.Owner, only.Flows, reason));
+            return;
+        }
+        await SendOrSplitAsync(parts[..(parts.Length / 2)], refused, cancellationToken);
+        await SendOrSplitAsync(parts[(parts.Length / 2)..], refused, cancellationToken);
+    }
+
+    /// <returns>Why it was refused; null if it took effect.</returns>
+    private async Task<string?> TrySendAsync(ImmutableArray<Flow> removed, ImmutableArray<Flow> added, GroupChange groups, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ovs.ChangeFlowsAsync(removed, added, groups, cancellationToken);
+            return null;
+        }
+        catch (SwitchException e) when (e.IsRefusal)
+        {
+            return e.Message;
+        }
+    }
+
+    private sealed record BundlePart(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows, ImmutableArray<GroupDescription> Groups);
+}
+
+/// <summary>Flows of one owner that are not on the bridge, because Open vSwitch refused one of them or one of the owner's groups.</summary>
+/// <param name="Reason">Open vSwitch's error, and what it was for.</param>
+public sealed record RefusedPart(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows, string Reason);

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
+    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>
+/// Keeps what Open vSwitch has refused out of later bundles. An owner is tried again when its flows change, and after <see cref="RetryAll"/>.
+/// </summary>
+internal sealed class RefusedFlows
+{
+    private readonly SortedDictionary<PersistenceId, Entry> _byOwner = [];
+
+    /// <summary>In the order of their owners. The same array until something changes.</summary>
+    public ImmutableArray<RefusedPart> Parts { get; private set; } = [];
+
+    public bool Has(PersistenceId owner) => _byOwner.ContainsKey(owner);
+
+    public void RetryAll()
+    {
+        foreach (var entry in _byOwner.Values)
+            entry.IsDue = true;
+    }
+
+    /// <summary>The owners whose turn has come with this plan.</summary>
+    public ImmutableArray<PersistenceId> DueIn(Plan plan) =>
+        [.. _byOwner.Where(o => o.Value.IsDue || plan.GetValueOrDefault(o.Key, []) != o.Value.Wanted).Select(o => o.Key)];
+
+    /// <summary>The plan without the refused flows of owners that are not due.</summary>
+    public Plan Without(Plan plan) => _byOwner.Count == 0 ? plan
+        : plan.SetItems(_byOwner.Keys.Except(DueIn(plan)).Select(owner => KeyValuePair.Create(owner, _byOwner[owner].OnBridge)));
+
+    /// <summary>Takes the outcome of sending <see cref="Without"/> of a plan.</summary>
+    /// <param name="before">Flows that were to go. One that a refused flow should have replaced is still on the bridge.</param>
+    /// <returns>What is on the bridge now.</returns>
+    public Plan Record(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before)
+    {
+        var due = DueIn(plan);
+        if (due.IsEmpty && refused.IsEmpty)
+            return Without(plan);
+        foreach (var owner in due)
+            _byOwner.Remove(owner);
+        var old = before.ToLookup(f => f.Flow.Key);
+        foreach (var parts in refused.GroupBy(part => part.Owner))
+        {
+            var missing = parts.SelectMany(part => part.Flows).ToArray();
+            var wanted = plan.GetValueOrDefault(parts.Key, []);
+            // An owner that was not due has sent only groups.
+            var onBridge = _byOwner.TryGetValue(parts.Key, out var known) ? known.OnBridge
+                : [.. wanted.ExceptBy(missing.Select(f => f.Text.Id), f => f.Text.Id), .. missing.SelectMany(f => old[f.Flow.Key].Take(1))];
+            _byOwner[parts.Key] = new Entry(wanted, onBridge, [.. parts]);
+        }
+        Parts = [.. _byOwner.Values.SelectMany(entry => entry.Parts)];
+        return Without(plan);
+    }
+
+    private sealed record Entry(ImmutableArray<PlannedFlow> Wanted, ImmutableArray<PlannedFlow> OnBridge, ImmutableArray<RefusedPart> Parts)
+    {
+        public bool IsDue { get; set; }
+    }
+}

@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Policy;
+
+namespace Fabric.Node.Kubernetes;
+
+/// <summary>Writes an Event on each object whose flows this node's Open vSwitch refuses, or on the Node if the API has no such object.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<ImmutableArray<FlowRefusal>> refusals, TimeProvider time, AgentLog log) : IAgentPart
+{
+    public const string Reason = "FabricFlowsRefused";
+
+    /// <summary>A full flow table may refuse thousands of Services on every node at once.</summary>
+    private const int MaxEventsPerRound = 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly HashSet<FlowRefusal> _written = [];
+    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private string? _failure;
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+            await Task.Delay(await TryWriteAsync(cancellationToken) ? Interval : _pause.AfterFailure(), time, cancellationToken);
+    }
+
+    private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
+    {
+        var now = refusals();
+        _written.IntersectWith(now);
+        foreach (var refusal in now.Where(r => !_written.Contains(r)).Take(MaxEventsPerRound).ToArray())
+        {
+            try
+            {
+                // kubectl describe finds a Node's Events by its name as the uid too.
+                var about = await FindAsync(refusal, cancellationToken) ?? new InvolvedObject("v1", "Node", node.Value, null, node.Value);
+                await FaultEvent.WriteAsync(api, node, about, Reason, $"On node {node}, {refusal}", time.GetUtcNow(), cancellationToken);
+            }
+            catch (KubernetesException e)
+            {
+                if (_failure != e.Message)
+                    log.Warn($"the Event about refused flows of {refusal.Kind} {refusal.Name} could not be written, and is tried again: {e.Message}");
+                _failure = e.Message;
+                return false;
+            }
+            _written.Add(refusal);
+            (_failure, _) = (null, _pause.AfterSuccess());
+        }
+        return true;
+    }
+
+    private async Task<InvolvedObject?> FindAsync(FlowRefusal refusal, CancellationToken cancellationToken)
+    {
+        return await InAsync(PodObject.Resource) ?? await InAsync(ServiceObject.Resource) ?? await InAsync(NetworkObject.Resource)
+            ?? await InAsync(NetworkPolicyObject.Resource) ?? await InAsync(ClusterNetworkPolicyObject.Resource) ?? await InAsync(MultiNetworkPolicyObject.Resource);
+
+        // The agent may list all of these kinds, but not get all.
+        async Task<InvolvedObject?> InAsync<T>(ResourceKind<T> kind)
+            where T : class, IApiObject
+        {
+            if (kind.Kind != refusal.Kind)
+                return null;
+            try
+            {
+                var page = await api.ListAsync(kind, new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}"), 1, null, null, cancellationToken);
+                return page.Items is [var found, ..] ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid) : null;
+            }
+            catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+            {
+                // The cluster does not have this custom resource.
+                return null;
+            }
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+
+namespace Fabric.Ovs.Unixctl;
+
+/// <summary>What a running ovs-vswitchd and the datapath of a bridge can do (<c>version</c>, <c>dpif/show-dp-features</c>; ovs-vswitchd(8)).</summary>
+/// <param name="Version">Null if the answer has no version number.</param>
+/// <param name="Missing">The features that the datapath lacks, by Open vSwitch's names, such as <c>CT state NAT</c>.</param>
+public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedSet<string> Missing)
+{
+    /// <summary>Asks the daemon.</summary>
+    /// <exception cref="UnixctlException">It does not run, or has no such bridge.</exception>
+    public static async Task<DatapathFeatures> ReadAsync(UnixctlClient vswitchd, string bridge, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(vswitchd);
+        var version = await vswitchd.CallAsync("version", [], cancellation).ConfigureAwait(false);
+        var features = await vswitchd.CallAsync("dpif/show-dp-features", [bridge], cancellation).ConfigureAwait(false);
+        return new DatapathFeatures(
+            System.Version.TryParse(Number().Match(version).Value, out var number) ? number : null,
+            [.. features.Split('\n').Select(line => line.Split(':', StringSplitOptions.TrimEntries)).Where(pair => pair is [_, "No"]).Select(pair => pair[0])]);
+    }
+
+    [GeneratedRegex(@"\d+\.\d+\.\d+")]
+    private static partial Regex Number();
+}
