@@ -30,12 +30,7 @@ foreach (var spec in NodeOptionSpecs.All)
 root.SetAction(async (parsed, cancellationToken) =>
 {
     var errors = new List<string>();
-    var environment = Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
-        .ToDictionary(e => (string)e.Key, e => (string)e.Value!);
-    var given = flags.Where(f => parsed.GetValue(f.Value) is not null).ToDictionary(f => f.Key, f => parsed.GetValue(f.Value)!);
-    var file = parsed.GetValue(config) ?? environment.GetValueOrDefault("FABRIC_CONFIG");
-    var yaml = file is null ? new Dictionary<string, string>() : YamlOptions.Read(file, errors);
-    var raw = RawOptions.Merge(given, environment, yaml, file ?? "", errors);
+    var raw = RawOptions.Read(parsed, flags, parsed.GetValue(config), errors, refusesUnknown: true);
     NodeOptions? options;
     try
     {

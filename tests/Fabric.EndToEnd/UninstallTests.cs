@@ -71,6 +71,33 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
         Assert.DoesNotContain("br-fabric", Machine(node), StringComparison.Ordinal);
     });
 
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task It_fails_while_the_bridge_is_left_and_takes_its_options_as_the_agent_does(bool fromFile) => lab.TestAsync(async () =>
+    {
+        using var node = NewNode();
+        await node.StartAsync();
+        node.Agent!.Terminate();
+        string[] command = [Shipped.Agent, "uninstall", "--cni-socket", node.CniSocket, "--admin-socket", node.Options["admin-socket"]];
+        var environment = new Dictionary<string, string>
+        {
+            ["FABRIC_STATE_DIR"] = node.Options["state-dir"], ["FABRIC_OVS_DB"] = $"unix:{At(node, "nowhere")}/db.sock",
+        };
+
+        Assert.Equal(1, Assert.Throws<LabException>(() => node.Namespace.Run(command, environment)).ExitCode);
+        Assert.True(Directory.Exists(node.Options["state-dir"]), "the state stays for the next attempt");
+
+        environment["FABRIC_OVS_DB"] = node.Ovs.Endpoint;
+        if (fromFile)
+        {
+            environment.Remove("FABRIC_OVS_DB");
+            await File.WriteAllTextAsync(environment["FABRIC_CONFIG"] = At(node, "fabric.yaml"), $"ovs-db: {node.Ovs.Endpoint}");
+        }
+        Assert.Contains("bridge br-fabric removed", node.Namespace.Run(command, environment), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(node.Options["state-dir"]));
+    });
+
     private EndToEndNode NewNode()
     {
         var node = lab.NewNode();

@@ -19,6 +19,9 @@ internal sealed class KernelRemains : IDisposable
     public ImmutableArray<AttachmentId> Attached => [.. _host.ListLinks().Where(l => l.Group != LinkReaper.RemovalGroup)
         .Select(l => LinkAlias.TryParse(l.Alias, out var id) || LinkAlias.TryParseRepresentor(l.Alias, out id) ? id : null).OfType<AttachmentId>()];
 
+    /// <summary>Whether the gateway device is there. It goes with its bridge.</summary>
+    public bool HasGateway => _host.FindLink(GatewayShape.Device.Value) is not null;
+
     /// <exception cref="Linux.Netlink.NetlinkException">The kernel refuses to delete a link or an address.</exception>
     /// <exception cref="NftablesException">The kernel refuses to delete a table.</exception>
     public void Remove(Action<string> report)

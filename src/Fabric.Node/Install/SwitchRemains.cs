@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Compatibility.OvsCni;
@@ -57,6 +58,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
         {
             try
             {
+                await FlowRestoreWait.ClearAsync(_database, either.Token);
                 var config = await _database.CommitAsync(OpenVSwitchTransactions.RemoveBridge(bridge), either.Token);
                 report($"bridge {bridge.Name} removed from Open vSwitch");
                 await _database.WaitAppliedAsync(config, either.Token);

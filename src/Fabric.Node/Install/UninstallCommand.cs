@@ -14,18 +14,14 @@ public static class UninstallCommand
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
+    private static readonly string[] s_shared =
+        ["state-dir", "cni-socket", "admin-socket", "ovs-db", "sysctl-dir", "kubernetes", "node-name", "bridge-marker", "bridge-marker-prefix"];
+
     /// <summary>Defines the command.</summary>
     public static Command Create(TimeProvider time)
     {
-        var stateDir = Like("state-dir");
-        var cniSocket = Like("cni-socket");
-        var adminSocket = Like("admin-socket");
-        var ovsDb = Like("ovs-db");
-        var sysctlDir = Like("sysctl-dir");
-        var kubernetes = Like("kubernetes", "off");
-        var nodeName = Like("node-name", Environment.MachineName);
-        var marker = Like("bridge-marker");
-        var markerPrefix = Like("bridge-marker-prefix");
+        var shared = s_shared.ToDictionary(name => name, Like);
+        var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
         var force = new Option<bool>("--force") { Description = "Go on although pods are attached. They lose their network." };
         var stay = new Option<bool>("--stay") { Description = "Try until nothing is left, then wait for SIGTERM: for a DaemonSet, which restarts what ends." };
         var health = new Option<string>("--health-address")
@@ -40,26 +36,25 @@ public static class UninstallCommand
         });
         var command = new Command("uninstall", "Removes everything that the agent has put on this machine, and says what became of each thing.\n\n"
             + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that somebody has changed.\n\n"
+            + "Options that are the agent's too come from the same environment variables and YAML file.\n\n"
             + "Example:\n  fabric-node uninstall --state-dir /var/lib/fabric")
         {
-            stateDir, cniSocket, adminSocket, ovsDb, sysctlDir, kubernetes, nodeName, marker, markerPrefix, force, stay, health,
+            config, force, stay, health,
         };
+        foreach (var option in shared.Values)
+            command.Add(option);
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            NodeObjectRemains? remains = null;
-            if (PlaceOf(parsed.GetValue(kubernetes)!) is { } place)
-            {
-                var name = parsed.GetValue(nodeName)!;
-                if (NodeName.Fault(name) is { } fault)
-                {
-                    Console.Error.WriteLine($"fabric-node: --node-name '{name}': {fault}");
-                    return 2;
-                }
-                remains = new NodeObjectRemains(
-                    place, new NodeName(name), parsed.GetValue(marker) == "on" ? new BridgeResources(parsed.GetValue(markerPrefix)!) : null, time);
-            }
-            Uninstallation To(Action<string> report) => new(parsed.GetValue(stateDir)!, [parsed.GetValue(cniSocket)!, parsed.GetValue(adminSocket)!],
-                parsed.GetValue(ovsDb)!, new Sysctl(parsed.GetValue(sysctlDir)!), time, report)
+            var errors = new List<string>();
+            var raw = RawOptions.Read(parsed, shared, parsed.GetValue(config), errors, refusesUnknown: false);
+            var remains = RemainsOf(raw, errors, time);
+            if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
+                errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
+            errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
+            if (errors.Count > 0)
+                return 2;
+            Uninstallation To(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
+                raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), time, report)
             {
                 CleanNodeObjectAsync = remains is null ? null : remains.RemoveAsync,
             };
@@ -133,12 +128,24 @@ public static class UninstallCommand
         _ => new KubernetesPlace(Kubeconfig: text),
     };
 
-    private static Option<string> Like(string name, string? byDefault = null)
+    private static NodeObjectRemains? RemainsOf(RawOptions raw, List<string> errors, TimeProvider time)
+    {
+        if (PlaceOf(raw.Text("kubernetes")!) is not { } place)
+            return null;
+        var name = raw.Text("node-name") ?? Environment.MachineName;
+        if (NodeName.Fault(name) is { } fault)
+        {
+            errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
+            return null;
+        }
+        var resources = raw.Text("bridge-marker") == "on" ? new BridgeResources(raw.Text("bridge-marker-prefix")!) : null;
+        return new NodeObjectRemains(place, new NodeName(name), resources, time);
+    }
+
+    private static Option<string?> Like(string name)
     {
         var spec = NodeOptionSpecs.Named(name);
-        return new Option<string>(spec.Flag)
-        {
-            Description = $"As the agent's: {spec.Help}", HelpName = spec.Value, DefaultValueFactory = _ => byDefault ?? spec.Default!,
-        };
+        var byDefault = name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
+        return new Option<string?>(spec.Flag) { Description = $"As the agent's: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };
     }
 }

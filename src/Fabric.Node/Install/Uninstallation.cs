@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
@@ -57,6 +58,11 @@ public sealed class Uninstallation(
         await TryAsync(() => _isAllGone &= new InstalledFiles(stateDir).Remove(report, HostPaths.Read(stateDir)));
         if (ovs is not null)
             await TryAsync(() => ovs.RemoveAsync(report, cancellationToken));
+        if (_isAllGone && kernel.HasGateway)
+        {
+            _isAllGone = false;
+            report($"not done: the device {GatewayShape.Device} is left, and no Open vSwitch at {ovsDb} has its bridge; set --ovs-db as for the agent");
+        }
         await TryAsync(() => kernel.Remove(report));
         await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).SetBack(sysctl, report));
         await TryAsync(RemoveSockets);

@@ -1,9 +1,25 @@
+using System.Collections;
+using System.CommandLine;
+
 namespace Fabric.Node.Options;
 
 /// <summary>The options as text, each with where it came from.</summary>
 public sealed class RawOptions
 {
     private readonly Dictionary<string, (string Text, string Source, bool IsDefault)> _values = new(StringComparer.Ordinal);
+
+    /// <summary>Reads the command line, this process's environment, and the YAML file that either names.</summary>
+    /// <param name="flags">By the options' names.</param>
+    /// <param name="errors">Gets a sentence for a file that can't be read and, with <paramref name="refusesUnknown"/>, for each unknown key.</param>
+    public static RawOptions Read(
+        ParseResult parsed, IReadOnlyDictionary<string, Option<string?>> flags, string? file, ICollection<string> errors, bool refusesUnknown)
+    {
+        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(e => (string)e.Key, e => (string)e.Value!);
+        var given = flags.Where(f => parsed.GetValue(f.Value) is not null).ToDictionary(f => f.Key, f => parsed.GetValue(f.Value)!);
+        file ??= environment.GetValueOrDefault("FABRIC_CONFIG");
+        var yaml = file is null ? new Dictionary<string, string>() : YamlOptions.Read(file, errors);
+        return Merge(given, environment, yaml, file ?? "", refusesUnknown ? errors : []);
+    }
 
     /// <summary>Merges flags over environment over YAML over defaults. Unknown keys are errors: a typing error must not pass.</summary>
     /// <param name="errors">Gets a sentence for each key that is not an option.</param>
