@@ -28,6 +28,7 @@ nodes       libnftables1                 libnftables.so.1
 nodes       iproute2                     ip
 nodes       ethtool                      ethtool
 nodes       iputils-ping                 ping
+nodes       kmod                         modprobe
 nodes       procps                       sysctl
 nodes       containernetworking-plugins  /usr/lib/cni/host-local
 etcd        etcd-server                  etcd
@@ -37,7 +38,6 @@ containerd  runc                         runc
 containerd  busybox-static               /bin/busybox
 tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
-tests       kmod                         modprobe
 tests       libsqlite3-0                 libsqlite3.so.0
 tests       fish                         fish
 tests       zsh                          zsh
