@@ -33,7 +33,7 @@ internal static class DatapathBenchmark
 
     private static async Task OnOneNodeAsync(Results results, int rounds, NodeState state, string policies)
     {
-        using var ovs = ScratchOvs.Start();
+        using var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         ovs.AddBridge(PlainBridge, "standalone");
         var flows = await ProgramAsync(ovs, state);
         // A policy lets the second pod in to port 80 of the first.
@@ -43,7 +43,7 @@ internal static class DatapathBenchmark
 
     private static async Task OnTwoNodesAsync(Results results, int rounds, NodeState state, string policies)
     {
-        using var wire = LabUnderlay.Create();
+        using var wire = LabUnderlay.Create(datapath: LabDatapath.Userspace);
         using var first = LabNode.Create(wire);
         using var second = LabNode.Create(wire);
         // Another number than the server has, and so another MAC.

@@ -18,11 +18,16 @@ internal sealed class FabricNode : IDisposable
     /// <param name="build">The folder of another build's programs, to compare with.</param>
     /// <param name="options">Further options of the agent.</param>
     public FabricNode(string? build = null, params string[] options)
+        : this(LabDatapath.Userspace, build, options)
+    {
+    }
+
+    public FabricNode(LabDatapath datapath, string? build, params string[] options)
     {
         _options = options;
         _program = build is null ? Binaries.Node : Binaries.In(build, "fabric-node");
         _folder = Directory.CreateTempSubdirectory("fab-t-bench-").FullName;
-        _underlay = LabUnderlay.Create();
+        _underlay = LabUnderlay.Create(datapath: datapath);
         _node = LabNode.Create(_underlay);
         CniSocket = Path.Combine(_folder, "cni.sock");
         Cni = new CniPlugin(build is null ? Binaries.Cni : Binaries.In(build, "fabric-cni"),
@@ -70,7 +75,7 @@ internal sealed class FabricNode : IDisposable
         [
             "--node-name", "bench", "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
             "--cluster-cidr", "10.128.0.0/9", "--node-prefix-length", "22", "--underlay-address", $"{_node.Address}",
-            "--datapath-type", "netdev", "--ovs-db", _node.Ovs.Endpoint, "--ovs-run-dir", _node.Ovs.RunFolder,
+            "--datapath-type", _node.Ovs.Datapath.Type, "--ovs-db", _node.Ovs.Endpoint, "--ovs-run-dir", _node.Ovs.RunFolder,
             "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. _options,
         ], LogPath);
     }

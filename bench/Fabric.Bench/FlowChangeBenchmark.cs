@@ -22,7 +22,7 @@ internal static class FlowChangeBenchmark
 
     public static async Task RunAsync(Results results, RawNode raw, int rounds)
     {
-        using var ovs = ScratchOvs.Start();
+        using var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         var folder = Directory.CreateTempSubdirectory("fab-t-change-").FullName;
         try
         {

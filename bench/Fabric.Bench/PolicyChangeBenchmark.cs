@@ -21,7 +21,7 @@ internal static class PolicyChangeBenchmark
 
     public static async Task RunAsync(Results results, PolicyNode node, int rounds)
     {
-        using var ovs = ScratchOvs.Start();
+        using var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         var folder = Directory.CreateTempSubdirectory("fab-t-policies-").FullName;
         try
         {

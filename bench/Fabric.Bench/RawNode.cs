@@ -51,7 +51,7 @@ internal sealed class RawNode : IDisposable
 
     public static async Task<RawNode> StartAsync()
     {
-        var ovs = ScratchOvs.Start();
+        var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         ovs.AddBridge(Bridge);
         var database = await OpenVSwitchDatabase.ConnectAsync(ovs.Endpoint, TimeProvider.System);
         var bridge = await OpenFlowConnection.ConnectAsync("unix:" + ovs.ManagementSocket(Bridge), TimeProvider.System);

@@ -29,10 +29,14 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
         Assert.True(pod.Pings(gateway));
 
         // All of Fabric's that a flushed ruleset takes; the test's own underlay needs the rest of it.
-        lab.First.Namespace.Run("nft", "delete table inet fabric; delete table netdev fabric");
+        var isKernel = lab.Underlay.Datapath.IsKernel;
+        lab.First.Namespace.Run("nft", isKernel ? "delete table inet fabric" : "delete table inet fabric; delete table netdev fabric");
 
-        await lab.First.WaitForEventAsync<PortEvent.LinkRepaired>(
-            r => r.Findings.Contains("the node's network stack answered the pod instead of Open vSwitch"), "the repair is recorded");
+        if (!isKernel)
+        {
+            await lab.First.WaitForEventAsync<PortEvent.LinkRepaired>(
+                r => r.Findings.Contains("the node's network stack answered the pod instead of Open vSwitch"), "the repair is recorded");
+        }
         LabWait.Until(() => lab.First.Namespace.Run("nft", "list", "tables").Contains("inet fabric", StringComparison.Ordinal), "the node's rules are back");
         LabWait.Until(() => pod.Pings(gateway), "the gateway answers, and not the pod's own host end");
     });

@@ -40,7 +40,7 @@ public sealed class ImageTests(ImageLab lab) : IClassFixture<ImageLab>
         {
             // There is no cluster here, and no kernel datapath.
             Args = ["--node-name", node.Lab.Name, "--cluster-store", "sqlite:/var/lib/fabric/cluster.db", "--pod-cidr-source", "fabric",
-                "--datapath-type", "netdev", "--underlay-address", node.Lab.Address.ToString()],
+                "--datapath-type", node.Ovs.Datapath.Type, "--underlay-address", node.Lab.Address.ToString()],
         };
         // As where Open vSwitch has a user of its own.
         LabCommand.Run("chown", Nobody, Path.Combine(node.Ovs.RunFolder, "db.sock"));

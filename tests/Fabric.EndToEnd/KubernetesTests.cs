@@ -29,7 +29,7 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     {
         const string Later = "10.90.0.177";
         using var node = lab.NewNode();
-        node.Namespace.Ip("address", "add", $"{Later}/24", "dev", LabNode.UnderlayBridge);
+        node.Namespace.Ip("address", "add", $"{Later}/24", "dev", node.Lab.UnderlayDevice);
         MovingLab.AddDefaultRoute(node);
         await NameAsync("");
         await node.StartAsync();

@@ -81,7 +81,7 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
     public Task A_bridge_of_the_users_own_stays_and_Linens_old_tunnels_are_taken_over() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();
-        node.Ovs.Vsctl("add-br", Bridge, "--", "set", "Bridge", Bridge, "datapath_type=netdev", "stp_enable=true");
+        node.Ovs.Vsctl("add-br", Bridge, "--", "set", "Bridge", Bridge, $"datapath_type={node.Ovs.Datapath.Type}", "stp_enable=true");
         node.Ovs.Vsctl("add-port", Bridge, "vxif10_9_9_9", "--", "set", "Interface", "vxif10_9_9_9", "type=vxlan", "options:remote_ip=10.9.9.9", "options:key=flow");
         await node.StartAsync();
         Assert.Equal("\"0\"\n", node.Ovs.Vsctl("get", "Interface", "vxif10_9_9_9", "options:key"));

@@ -29,8 +29,8 @@ public sealed class MovingUnderlayTests(MovingLab lab) : IClassFixture<MovingLab
         LabWait.Until(() => here.Pings(there.Address), "the other node's pod answers");
 
         // Its routes go with a device's last address.
-        node.Namespace.Ip("address", "del", $"{node.Lab.Address}/24", "dev", LabNode.UnderlayBridge);
-        node.Namespace.Ip("address", "add", "10.90.0.77/24", "dev", LabNode.UnderlayBridge);
+        node.Namespace.Ip("address", "del", $"{node.Lab.Address}/24", "dev", node.Lab.UnderlayDevice);
+        node.Namespace.Ip("address", "add", "10.90.0.77/24", "dev", node.Lab.UnderlayDevice);
         MovingLab.AddDefaultRoute(node);
 
         await node.WaitForEventAsync<NodeEvent.AgentStopped>(
@@ -46,7 +46,7 @@ public sealed class MovingUnderlayTests(MovingLab lab) : IClassFixture<MovingLab
     {
         var node = lab.First;
         var peer = (await lab.Second.StateAsync()).Bridge.Configured!.Vteps.Single();
-        node.Namespace.Ip("route", "add", $"{peer}/32", "dev", LabNode.UnderlayBridge, "mtu", "1400");
+        node.Namespace.Ip("route", "add", $"{peer}/32", "dev", node.Lab.UnderlayDevice, "mtu", "1400");
 
         await LabWait.UntilAsync(
             async () => (await node.StateAsync()).Bridge.Configured!.MtuBytes == 1350, "the bridge has what fits through the route", s_soon);

@@ -141,11 +141,14 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
         (await node.EventsAsync()).Count(e => e.Event is NodeEvent.SwitchRecovered);
 
     /// <summary>What Fabric has no business with, as text: bridges, ports, flows.</summary>
-    private static string Others(EndToEndNode node) => string.Concat(
-        node.Ovs.Ofctl("--no-stats", "dump-flows", "br-other"),
-        node.Ovs.Ofctl("--no-stats", "dump-flows", LabNode.UnderlayBridge),
-        node.Ovs.Vsctl("--columns=_uuid,name,ports,other_config,external_ids,fail_mode,datapath_type,controller", "list", "Bridge",
-            "br-other", LabNode.UnderlayBridge),
-        node.Ovs.Vsctl("--columns=name,type,options,external_ids,mtu_request,ofport_request", "list", "Interface", "fabt-own",
-            LabNode.UnderlayNic));
+    private static string Others(EndToEndNode node)
+    {
+        (string Bridge, string Port)[] others = node.Ovs.Datapath.IsKernel
+            ? [("br-other", "fabt-own")]
+            : [("br-other", "fabt-own"), (LabNode.UnderlayBridge, LabNode.UnderlayNic)];
+        return string.Concat(others.Select(other => string.Concat(
+            node.Ovs.Ofctl("--no-stats", "dump-flows", other.Bridge),
+            node.Ovs.Vsctl("--columns=_uuid,name,ports,other_config,external_ids,fail_mode,datapath_type,controller", "list", "Bridge", other.Bridge),
+            node.Ovs.Vsctl("--columns=name,type,options,external_ids,mtu_request,ofport_request", "list", "Interface", other.Port))));
+    }
 }

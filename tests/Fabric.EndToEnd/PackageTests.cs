@@ -84,7 +84,7 @@ public sealed class PackageTests(PackageLab lab) : IClassFixture<PackageLab>
     /// <summary>What differs from a node with a network card and a kernel datapath of its own.</summary>
     private static void Configure(EndToEndNode node, PackagedMachine machine) => machine.Run(
         "sh", "-c", "printf '%s\\n' \"$@\" >>/etc/fabric/fabric.yaml", "sh",
-        $"node-name: {node.Lab.Name}", $"underlay-address: {node.Lab.Address}", "datapath-type: netdev");
+        $"node-name: {node.Lab.Name}", $"underlay-address: {node.Lab.Address}", $"datapath-type: {node.Ovs.Datapath.Type}");
 
     private static Task ReadyAsync(EndToEndNode node) => LabWait.UntilAsync(
         async () => File.Exists(node.CniSocket) && (await node.Call("STATUS").RunAsync()).Succeeded, "the agent is ready", TimeSpan.FromSeconds(60));

@@ -89,6 +89,8 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     [InlineData("fabt-addr", "fabt-addr has the node's own address 192.0.2.77")]
     public Task An_interface_that_can_t_be_joined_is_named_and_left_alone(string nic, string why) => lab.TestAsync(async () =>
     {
+        if (nic == lab.First.Lab.UnderlayDevice)
+            why = $"{nic} has the node's own address {lab.First.Lab.Address}";
         lab.First.Namespace.Ip("link", "add", "fabt-addr", "type", "veth", "peer", "name", "fabt-addr2");
         lab.First.Namespace.Ip("address", "add", "192.0.2.77/24", "dev", "fabt-addr");
         var before = lab.First.BridgePorts();
@@ -173,7 +175,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
                 "link set pods0 up", "address add 172.16.38.3/24 dev lan0", "link set lan0 up",
             ])
             lab.First.Namespace.Ip(command.Split(' '));
-        lab.First.Namespace.Run("ethtool", "-K", "pods0", "tx", "off");
+        lab.Underlay.Datapath.PrepareSender(lab.First.Namespace, "pods0");
         await ApplyAsync("shared", "172.16.38.0/24", "172.16.38.2 172.16.38.3", """
             providerNetType: DIRECT
               direct: {providerInterfaceName: pods0, directNodeSelector: any}

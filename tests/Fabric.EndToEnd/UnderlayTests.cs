@@ -13,7 +13,7 @@ public sealed class UnderlayTests(UnderlayLab lab) : IClassFixture<UnderlayLab>
         using var node = lab.NewNode();
         node.Options["mtu"] = "8950";
         Assert.Equal(1, node.Launch().WaitForExit());
-        Assert.Contains("--mtu 8950: with vxlan at most 1450 bytes fit through br-phy (MTU 1500)", node.Log, StringComparison.Ordinal);
+        Assert.Contains($"--mtu 8950: with vxlan at most 1450 bytes fit through {node.Lab.UnderlayDevice} (MTU 1500)", node.Log, StringComparison.Ordinal);
         return Task.CompletedTask;
     });
 
@@ -23,11 +23,11 @@ public sealed class UnderlayTests(UnderlayLab lab) : IClassFixture<UnderlayLab>
         var node = lab.First;
         var address = $"{node.Lab.Address}/24";
         var condition = $"the underlay: {node.Lab.Address} is no longer an address of this machine";
-        node.Namespace.Ip("address", "del", address, "dev", LabNode.UnderlayBridge);
+        node.Namespace.Ip("address", "del", address, "dev", node.Lab.UnderlayDevice);
         await LabWait.UntilAsync(
             async () => (await FabricTool.RunAsync(node, "status")).Stdout.Contains(condition, StringComparison.Ordinal), "status says so");
 
-        node.Namespace.Ip("address", "add", address, "dev", LabNode.UnderlayBridge);
+        node.Namespace.Ip("address", "add", address, "dev", node.Lab.UnderlayDevice);
         await LabWait.UntilAsync(
             async () => !(await FabricTool.RunAsync(node, "status")).Stdout.Contains(condition, StringComparison.Ordinal), "the condition ends");
         Assert.Contains(condition, node.Log, StringComparison.Ordinal);
@@ -44,8 +44,8 @@ public sealed class Ipv6OnlyLab : EndToEndLab
     protected override void Prepare(EndToEndNode node)
     {
         node.Options.Remove("underlay-address");
-        node.Namespace.Ip("-4", "address", "flush", "dev", LabNode.UnderlayBridge);
-        node.Namespace.Ip("-6", "route", "add", "default", "dev", LabNode.UnderlayBridge);
+        node.Namespace.Ip("-4", "address", "flush", "dev", node.Lab.UnderlayDevice);
+        node.Namespace.Ip("-6", "route", "add", "default", "dev", node.Lab.UnderlayDevice);
     }
 }
 

@@ -19,6 +19,9 @@ public sealed class LabNamespace : IDisposable
         _cleanup = isOwned ? LabCleanup.Register(() => Delete(Name)) : null;
     }
 
+    /// <summary>The namespace of this process.</summary>
+    public static LabNamespace Current { get; } = Of($"/proc/{Environment.ProcessId}/ns/net");
+
     /// <summary>The name as <c>ip netns</c> shows it; of those that are made here it begins with <c>fab-t</c>.</summary>
     public string Name { get; }
 

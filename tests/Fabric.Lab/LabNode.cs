@@ -5,12 +5,12 @@ namespace Fabric.Lab;
 
 /// <summary>A node: a network namespace with its own Open vSwitch and an address on the underlay.</summary>
 /// <remarks>
-/// The userspace datapath routes its tunnels by the addresses of its own bridges. Therefore the underlay NIC is a port
-/// of the bridge <see cref="UnderlayBridge"/>, and the node's address is on that bridge's LOCAL interface.
+/// With the kernel datapath the address is on the NIC. The userspace datapath routes its tunnels by the addresses of its own
+/// bridges, so there the NIC is a port of <see cref="UnderlayBridge"/>, and the address is on that bridge's LOCAL interface.
 /// </remarks>
 public sealed class LabNode : ILabNode
 {
-    /// <summary>The bridge that holds the underlay NIC; it forwards by MAC learning (NORMAL).</summary>
+    /// <summary>With the userspace datapath, the bridge that holds the underlay NIC; it forwards by MAC learning (NORMAL).</summary>
     public const string UnderlayBridge = "br-phy";
 
     /// <summary>The underlay NIC inside the node's namespace.</summary>
@@ -37,6 +37,9 @@ public sealed class LabNode : ILabNode
     /// <summary>Its IPv6 address on an underlay that has both; null on one that has not.</summary>
     public IPAddress? AddressV6 { get; }
 
+    /// <summary>The device that has the node's addresses.</summary>
+    public string UnderlayDevice => Ovs.Datapath.IsKernel ? UnderlayNic : UnderlayBridge;
+
     /// <summary>The node's network namespace.</summary>
     public LabNamespace Namespace { get; }
 
@@ -47,21 +50,18 @@ public sealed class LabNode : ILabNode
     public static LabNode Create(LabUnderlay underlay)
     {
         var index = underlay.NextIndex();
-        var network = LabNamespace.Create(string.Create(CultureInfo.InvariantCulture, $"node{index}"));
+        var network = LabNamespace.Create(string.Create(CultureInfo.InvariantCulture, $"node{index}"), ipv6: underlay.Datapath.IsKernel);
         ScratchOvs? ovs = null;
         try
         {
-            ovs = ScratchOvs.Start(network);
+            ovs = ScratchOvs.Start(network, datapath: underlay.Datapath);
             underlay.Connect(index, network, UnderlayNic);
-            // A veth passes frames with unfinished checksums; the userspace datapath would forward them as they are.
-            network.Run("ethtool", "-K", UnderlayNic, "tx", "off");
-            network.DropAtIngress(UnderlayNic);
             var node = new LabNode(underlay, index, network, ovs);
-            ovs.AddBridge(UnderlayBridge, failMode: "standalone");
-            ovs.Vsctl("add-port", UnderlayBridge, UnderlayNic);
-            network.Ip("address", "add", $"{node.Address}/24", "dev", UnderlayBridge);
+            if (!underlay.Datapath.IsKernel)
+                node.AddUnderlayBridge();
+            network.Ip("address", "add", $"{node.Address}/24", "dev", node.UnderlayDevice);
             if (node.AddressV6 is { } address)
-                AddV6(network, address);
+                node.AddV6(address);
             return node;
         }
         catch (Exception)
@@ -93,12 +93,23 @@ public sealed class LabNode : ILabNode
         }
     }
 
-    // No link-local address: it would become an endpoint of the userspace datapath's tunnels.
-    private static void AddV6(LabNamespace network, IPAddress address)
+    private void AddUnderlayBridge()
     {
-        network.Ip("link", "set", UnderlayBridge, "addrgenmode", "none");
-        network.Run("sh", "-c", $"echo 0 > /proc/sys/net/ipv6/conf/{UnderlayBridge}/disable_ipv6");
-        network.Ip("address", "add", $"{address}/64", "dev", UnderlayBridge, "nodad");
+        Ovs.Datapath.PrepareSender(Namespace, UnderlayNic);
+        Namespace.DropAtIngress(UnderlayNic);
+        Ovs.AddBridge(UnderlayBridge, failMode: "standalone");
+        Ovs.Vsctl("add-port", UnderlayBridge, UnderlayNic);
+    }
+
+    private void AddV6(IPAddress address)
+    {
+        if (!Ovs.Datapath.IsKernel)
+        {
+            // No link-local address: it would become an endpoint of the userspace datapath's tunnels.
+            Namespace.Ip("link", "set", UnderlayBridge, "addrgenmode", "none");
+            Namespace.Run("sh", "-c", $"echo 0 > /proc/sys/net/ipv6/conf/{UnderlayBridge}/disable_ipv6");
+        }
+        Namespace.Ip("address", "add", $"{address}/64", "dev", UnderlayDevice, "nodad");
     }
 
     /// <summary>Stops the daemons and deletes the namespace.</summary>

@@ -18,8 +18,15 @@ public sealed class LabRelay : IAsyncDisposable
     /// <param name="address">One that an interface of the namespace holds.</param>
     /// <param name="target">A port of the loopback outside.</param>
     public LabRelay(LabNamespace at, IPAddress address, int port, int target)
+        : this(at, address, port, new IPEndPoint(IPAddress.Loopback, target))
     {
-        _target = new IPEndPoint(IPAddress.Loopback, target);
+    }
+
+    /// <param name="address">One that an interface of the namespace holds.</param>
+    /// <param name="target">A server that this process reaches.</param>
+    public LabRelay(LabNamespace at, IPAddress address, int port, IPEndPoint target)
+    {
+        _target = target;
         using var inside = NetworkNamespace.Open(at.NetnsPath);
         // A socket stays in the namespace that it was made in.
         _listener = inside.Run(() =>

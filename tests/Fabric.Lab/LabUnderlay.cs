@@ -17,8 +17,9 @@ public sealed class LabUnderlay : IDisposable
     private int _nodes;
     private bool _hasOutside;
 
-    private LabUnderlay(LabNamespace network, byte[] prefix, bool ipv6)
+    private LabUnderlay(LabNamespace network, byte[] prefix, bool ipv6, LabDatapath datapath)
     {
+        Datapath = datapath;
         Namespace = network;
         _network = prefix;
         _ipv6 = ipv6;
@@ -27,6 +28,9 @@ public sealed class LabUnderlay : IDisposable
     /// <summary>The namespace with the bridge; look here to see what travels between nodes.</summary>
     public LabNamespace Namespace { get; }
 
+    /// <summary>The datapath of all nodes on this underlay.</summary>
+    public LabDatapath Datapath { get; }
+
     /// <summary>The bridge device; capture on it to see all traffic between nodes.</summary>
     public static string Device => Bridge;
 
@@ -34,14 +38,16 @@ public sealed class LabUnderlay : IDisposable
     /// Makes the wire. Nodes get .1, .2, … of the /24 <paramref name="network"/>, and with <paramref name="ipv6"/>
     /// also fd00:90::1, ::2, ….
     /// </summary>
-    public static LabUnderlay Create(string network = "10.90.0.0", bool ipv6 = false)
+    public static LabUnderlay Create(string network = "10.90.0.0", bool ipv6 = false, LabDatapath? datapath = null)
     {
+        datapath ??= LabDatapath.Default;
         var made = LabNamespace.Create("wire");
         try
         {
             made.Ip("link", "add", Bridge, "type", "bridge");
             made.Ip("link", "set", Bridge, "up");
-            return new LabUnderlay(made, IPAddress.Parse(network).GetAddressBytes(), ipv6);
+            datapath.PrepareSender(made, Bridge);
+            return new LabUnderlay(made, IPAddress.Parse(network).GetAddressBytes(), ipv6, datapath);
         }
         catch (LabException)
         {
@@ -65,8 +71,7 @@ public sealed class LabUnderlay : IDisposable
         Namespace.Ip("link", "set", OutsidePort, "master", Bridge, "up");
         LabCommand.Run("ip", "address", "add", $"{address}/24", "dev", Outside);
         LabCommand.Run("ip", "link", "set", Outside, "up");
-        // A node's userspace datapath passes frames on as they are: they need their checksums before.
-        LabCommand.Run("ethtool", "-K", Outside, "tx", "off");
+        Datapath.PrepareSender(LabNamespace.Current, Outside);
     }
 
     /// <summary>Deletes the wire, with the way to it from outside. The nodes stay.</summary>

@@ -5,8 +5,7 @@ namespace Fabric.Lab;
 /// <see cref="Dispose"/>, and at the latest when this process exits.
 /// </summary>
 /// <remarks>
-/// Bridges need <c>datapath_type=netdev</c> where the kernel has no openvswitch module. Not safe for use by several
-/// threads at once; the daemons themselves are.
+/// Not safe for use by several threads at once; the daemons themselves are.
 /// </remarks>
 public sealed class ScratchOvs : IDisposable
 {
@@ -18,8 +17,9 @@ public sealed class ScratchOvs : IDisposable
     private readonly LabDaemon _vswitchd;
     private readonly IDisposable _cleanup;
 
-    private ScratchOvs(LabNamespace network, LabNamespace? own)
+    private ScratchOvs(LabNamespace network, LabNamespace? own, LabDatapath datapath)
     {
+        Datapath = datapath;
         Namespace = network;
         _ownNamespace = own;
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("ovs"));
@@ -38,6 +38,9 @@ public sealed class ScratchOvs : IDisposable
 
     /// <summary>The namespace the daemons run in, and with them the bridges' LOCAL interfaces.</summary>
     public LabNamespace Namespace { get; }
+
+    /// <summary>The datapath of the bridges that <see cref="AddBridge"/> makes.</summary>
+    public LabDatapath Datapath { get; }
 
     /// <summary>The private folder that holds everything.</summary>
     public string Folder { get; }
@@ -65,10 +68,10 @@ public sealed class ScratchOvs : IDisposable
     /// <paramref name="vswitchd"/> false only the database runs. A <paramref name="clustered"/> database, of one
     /// server, numbers its commits and remembers the last of them, which a standalone one does not.
     /// </summary>
-    public static ScratchOvs Start(LabNamespace? network = null, bool vswitchd = true, bool clustered = false)
+    public static ScratchOvs Start(LabNamespace? network = null, bool vswitchd = true, bool clustered = false, LabDatapath? datapath = null)
     {
         var own = network is null ? LabNamespace.Create("ovs") : null;
-        var ovs = new ScratchOvs(network ?? own!, own);
+        var ovs = new ScratchOvs(network ?? own!, own, datapath ?? LabDatapath.Default);
         try
         {
             if (clustered)
@@ -128,10 +131,10 @@ public sealed class ScratchOvs : IDisposable
     public string DatabaseAppctl(params string[] arguments) =>
         LabCommand.Run("ovs-appctl", ["-t", _database.ControlSocket, .. arguments], _environment);
 
-    /// <summary>Makes a bridge of the userspace datapath and brings its LOCAL interface up.</summary>
+    /// <summary>Makes a bridge and brings its LOCAL interface up.</summary>
     public void AddBridge(string bridge, string failMode = "secure")
     {
-        Vsctl("add-br", bridge, "--", "set", "Bridge", bridge, "datapath_type=netdev", $"fail_mode={failMode}");
+        Vsctl("add-br", bridge, "--", "set", "Bridge", bridge, $"datapath_type={Datapath.Type}", $"fail_mode={failMode}");
         Namespace.Ip("link", "set", bridge, "up");
     }
 

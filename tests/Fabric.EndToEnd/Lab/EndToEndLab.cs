@@ -24,6 +24,9 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     /// <summary>Whether the nodes' underlay is IPv6; they have IPv4 addresses too, which their agents are not told of.</summary>
     public bool HasIpv6Underlay { get; init; }
 
+    /// <summary>The datapath that the tests are about; null for tests that hold on both.</summary>
+    protected virtual LabDatapath? Datapath => null;
+
     /// <summary>The reason to skip the tests, or null.</summary>
     protected virtual string? Missing => LabRequirements.Missing;
 
@@ -31,7 +34,7 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     {
         if (Missing is not null)
             return;
-        _underlay = LabUnderlay.Create(ipv6: HasIpv6Underlay);
+        _underlay = LabUnderlay.Create(ipv6: HasIpv6Underlay, datapath: Datapath);
         StartStore(_underlay);
         _folder = Directory.CreateTempSubdirectory("fab-t-cluster").FullName;
         for (var i = 0; i < nodeCount; i++)

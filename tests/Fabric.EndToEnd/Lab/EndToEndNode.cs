@@ -35,7 +35,7 @@ public sealed class EndToEndNode : IDisposable
             ["cluster-store"] = $"sqlite:{Path.Combine(clusterFolder, "cluster.db")}",
             ["cluster-cidr"] = "10.244.0.0/16",
             ["underlay-address"] = (Lab.AddressV6 ?? Lab.Address).ToString(),
-            ["datapath-type"] = "netdev",
+            ["datapath-type"] = underlay.Datapath.Type,
             ["ovs-db"] = Lab.Ovs.Endpoint,
             ["ovs-run-dir"] = Lab.Ovs.RunFolder,
             ["cni-socket"] = CniSocket,

@@ -45,8 +45,6 @@ public class EtcdLab : EndToEndLab
     {
         foreach (var address in Addresses)
             underlay.Namespace.Ip("address", "add", $"{address}/24", "dev", LabUnderlay.Device);
-        // The userspace datapath passes frames on as they are, and nobody has computed a checksum for those from here.
-        underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         Etcd = LabEtcd.Start(underlay.Namespace, Addresses);
     }
 

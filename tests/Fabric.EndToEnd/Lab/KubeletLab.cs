@@ -45,8 +45,6 @@ public class KubeletLab : IAsyncLifetime
             return Task.CompletedTask;
         var underlay = _underlay = Keep(LabUnderlay.Create());
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-        // The userspace datapath passes frames on as they are, and nobody has computed a checksum for those from here.
-        underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         underlay.ConnectOutside(OutsideAddress);
         _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, ClusterCidr));
         _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
@@ -65,7 +63,7 @@ public class KubeletLab : IAsyncLifetime
     }
 
     /// <summary>
-    /// Applies a manifest of k8s/, with the userspace datapath, which is all that is different here, and waits until the agents are
+    /// Applies a manifest of k8s/, with the lab's datapath, which is all that is different here, and waits until the agents are
     /// rolled out.
     /// </summary>
     public void Install(string name = "fabric.yaml")
@@ -73,7 +71,7 @@ public class KubeletLab : IAsyncLifetime
         var manifest = Manifest.Read(name);
         var options = manifest.Options;
         if (!options.Contains("datapath-type:", StringComparison.Ordinal))
-            options += "datapath-type: netdev\n";
+            options += $"datapath-type: {LabDatapath.Default.Type}\n";
         var overlay = Directory.CreateDirectory(Path.Combine(Cluster.Folder, "overlay")).FullName;
         File.Copy(manifest.Path, Path.Combine(overlay, "fabric.yaml"), overwrite: true);
         File.WriteAllText(Path.Combine(overlay, "kustomization.yaml"), "resources: [fabric.yaml]\npatches: [{path: options.yaml}]\n");

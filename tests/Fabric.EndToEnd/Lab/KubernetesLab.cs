@@ -67,8 +67,6 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
     {
         _server = LabApi.Start(ServerAddress, Path.Combine(AppContext.BaseDirectory, "crds"), serviceCidrs: _serviceCidrs);
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-        // The userspace datapath passes frames on as they are, and nobody has computed a checksum for those from here.
-        underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _server.Port, _server.Port);
     }
 

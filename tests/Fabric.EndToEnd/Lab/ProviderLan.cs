@@ -46,8 +46,7 @@ public sealed class ProviderLan : IDisposable
         var port = string.Create(CultureInfo.InvariantCulture, $"fabt-lan{++_ports}");
         _room.Ip("link", "add", port, "type", "veth", "peer", "name", nic, "netns", target.Name);
         _room.Ip("link", "set", port, "up");
-        // A userspace datapath passes frames on as they are, so they need their checksums before.
-        target.Run("ethtool", "-K", nic, "tx", "off");
+        _switch.Datapath.PrepareSender(target, nic);
         target.Ip("link", "set", nic, "up");
         _switch.Vsctl("add-port", Bridge, port);
         if (settings.Length > 0)

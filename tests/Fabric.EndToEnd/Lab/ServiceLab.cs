@@ -49,8 +49,6 @@ public abstract class ServiceLab(KubeProxyMode mode) : EndToEndLab(2, ("cluster-
     internal static void MakeOutside(LabUnderlay underlay, bool ipv6 = false)
     {
         underlay.Namespace.Ip("address", "replace", Outside + "/24", "dev", LabUnderlay.Device);
-        // Else its TCP leaves with unfinished checksums, which no userspace datapath completes.
-        underlay.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         if (!ipv6)
             return;
         underlay.Namespace.Run("sh", "-ec", $"""

@@ -27,7 +27,8 @@ public sealed class VSwitchNode : IDisposable
             "options:key=flow", "ofport_request=1");
         _node.Namespace.Ip("link", "add", Link, "mtu", "1450", "type", "veth", "peer", "name", "eth0", "address", Mac, "mtu", "1450", "netns", _pod.Name);
         _node.Namespace.Ip("link", "set", Link, "up");
-        _node.Namespace.DropAtIngress(Link);
+        if (!_node.Ovs.Datapath.IsKernel)
+            _node.Namespace.DropAtIngress(Link);
         _node.Ovs.Vsctl("add-port", Bridge, Link, "--", "set", "Interface", Link, "ofport_request=2");
         _pod.Run("sh", "-ec", $"""
             ethtool -K eth0 tx off >/dev/null

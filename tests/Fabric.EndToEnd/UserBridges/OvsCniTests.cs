@@ -104,10 +104,11 @@ public sealed class OvsCniTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab
         var error = (await pod.Call("ADD").RunAsync()).MustFail(7);
 
         Assert.StartsWith("bridge = \"br9\" is invalid", error.Message, StringComparison.Ordinal);
-        Assert.Contains("Open vSwitch has br-phy, br1, mynet1", error.Message + error.Details, StringComparison.Ordinal);
+        string[] others = lab.Underlay.Datapath.IsKernel ? ["br1", "mynet1"] : ["br-phy", "br1", "mynet1"];
+        Assert.Contains($"Open vSwitch has {string.Join(", ", others)}", error.Message + error.Details, StringComparison.Ordinal);
         (await lab.NewPod("\"bridge\": \"br-fabric\"").Call("ADD").RunAsync()).MustFail(7);
         Assert.DoesNotContain(AttachmentIdOf(pod), (await lab.First.StateAsync()).Ports.Keys);
-        Assert.Equal(["br-fabric", "br-phy", "br1", "mynet1"], lab.First.Ovs.Vsctl("list-br").Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
+        Assert.Equal(["br-fabric", .. others], lab.First.Ovs.Vsctl("list-br").Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
         (await pod.DelAsync()).MustSucceed();
     });
 

@@ -15,7 +15,7 @@ public sealed class OvsUserBridgesTests : UserBridgesContract
     protected override async Task RunOnLoopAsync(Func<UserBridgeBench, Task> test, string name)
     {
         Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing ?? "");
-        using var ovs = ScratchOvs.Start();
+        using var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         var escaped = new ConcurrentQueue<Exception>();
         await using (var loop = new EventLoop("contract", escaped.Enqueue))
         {

@@ -62,8 +62,8 @@ internal sealed class Egresses(PipelineLab lab)
     {
         var verb = isHolder ? "replace" : "delete";
         node.Namespace.Run("sh", "-c", $"""
-            ip address {verb} {Address4}/32 dev {LabNode.UnderlayBridge} 2>/dev/null
-            ip address {verb} {Address6}/128 dev {LabNode.UnderlayBridge} {(isHolder ? "nodad preferred_lft 0" : "")} 2>/dev/null
+            ip address {verb} {Address4}/32 dev {node.UnderlayDevice} 2>/dev/null
+            ip address {verb} {Address6}/128 dev {node.UnderlayDevice} {(isHolder ? "nodad preferred_lft 0" : "")} 2>/dev/null
             true
             """);
         node.SetNodeRules(spec => spec with

@@ -140,7 +140,7 @@ internal static class LabTraffic
     private static IPAddress Shown(IPEndPoint from) =>
         from.Address.IsIPv4MappedToIPv6 ? from.Address.MapToIPv4() : from.Address;
 
-    private static async Task AnswerAsync(Socket listener, string name)
+    internal static async Task AnswerAsync(Socket listener, string name)
     {
         while (true)
         {

@@ -35,6 +35,7 @@ public sealed class PipelineLab : IAsyncLifetime
         var underlay = Keep(LabUnderlay.Create("172.30.0.0"));
         Outside = Keep(LabNamespace.Create("outside", ipv6: true));
         ConnectOutside(underlay.Namespace);
+        underlay.Datapath.PrepareSender(Outside, "eth0");
         Node1 = Keep(new PipelineNode(underlay));
         Node2 = Keep(new PipelineNode(underlay));
         await Node1.ChangeAsync([], Node1.NodeFlows(Node2));
@@ -91,7 +92,6 @@ public sealed class PipelineLab : IAsyncLifetime
         wire.Ip("link", "add", "fabt-out", "type", "veth", "peer", "name", "eth0", "netns", Outside.Name);
         wire.Ip("link", "set", "fabt-out", "master", LabUnderlay.Device, "up");
         Outside.Run("sh", "-ec", $"""
-            ethtool -K eth0 tx off > /dev/null
             ip link set eth0 up
             ip address add {OutsideAddress}/24 dev eth0
             ip address add fd00:30::254/64 dev eth0 nodad

@@ -44,6 +44,8 @@ internal sealed class PipelineNode : IDisposable
 
     internal ScratchOvs Ovs => _node.Ovs;
 
+    internal string UnderlayDevice => _node.UnderlayDevice;
+
     internal string Address => _node.Address.ToString();
 
     internal Peer AsPeer => new() { Vteps = Parameters.LocalVteps, PodCidrs = Parameters.Gateway!.PodCidrs };
@@ -117,7 +119,7 @@ internal sealed class PipelineNode : IDisposable
             set_ ipv6/conf/{{Gateway}}/addr_gen_mode 1
             set_ ipv6/conf/{{Gateway}}/disable_ipv6 0
             set_ ipv6/conf/{{Gateway}}/accept_ra 0
-            set_ ipv6/conf/{{LabNode.UnderlayBridge}}/disable_ipv6 0
+            set_ ipv6/conf/{{UnderlayDevice}}/disable_ipv6 0
             set_ ipv4/ip_forward 1
             set_ ipv6/conf/all/forwarding 1
             set_ ipv4/conf/all/rp_filter 0
@@ -134,7 +136,7 @@ internal sealed class PipelineNode : IDisposable
             ip route add 10.244.0.0/16 via 169.254.1.1 dev {{Gateway}} onlink src 10.244.{{i}}.2
             ip route add fd00:10:244::/48 via fe80::fab dev {{Gateway}} src fd00:10:244:{{i}}::2
             ip route add default via 172.30.0.254
-            ip address add fd00:30::{{i}}/64 dev {{LabNode.UnderlayBridge}} nodad
+            ip address add fd00:30::{{i}}/64 dev {{UnderlayDevice}} nodad
             ip route add default via fd00:30::254
             """));
     }

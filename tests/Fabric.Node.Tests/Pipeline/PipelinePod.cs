@@ -50,7 +50,8 @@ internal sealed class PipelinePod : IDisposable
         }
 
         _node.Ovs.Vsctl("del-port", PipelineNode.Bridge, _link);
-        _node.Namespace.AcceptAtIngress(_link);
+        if (!_node.Ovs.Datapath.IsKernel)
+            _node.Namespace.AcceptAtIngress(_link);
         _node.Namespace.Ip("link", "delete", _link);
         Dispose();
     }
@@ -64,10 +65,11 @@ internal sealed class PipelinePod : IDisposable
             "address", Endpoint.Mac.ToString(), "mtu", "1450", "netns", Namespace.Name);
         _node.Namespace.Ip("link", "set", _link, "addrgenmode", "none");
         _node.Namespace.Ip("link", "set", _link, "up");
-        _node.Namespace.DropAtIngress(_link);
+        if (!_node.Ovs.Datapath.IsKernel)
+            _node.Namespace.DropAtIngress(_link);
+        _node.Ovs.Datapath.PrepareSender(Namespace, "eth0");
         Namespace.Run("sh", "-ec", Text($"""
             echo 0 > /proc/sys/net/ipv6/conf/eth0/accept_ra
-            ethtool -K eth0 tx off > /dev/null
             ip link set eth0 up
             ip address add {V4}/24 dev eth0
             ip address add {V6}/64 dev eth0 nodad

@@ -29,7 +29,7 @@ public sealed class TraceFixture : IAsyncLifetime, IDisposable
     {
         if (LabRequirements.Missing is not null)
             return;
-        _ovs = ScratchOvs.Start();
+        _ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
         _ovs.AddBridge(Bridge);
         _ovs.Vsctl(
             "add-port", Bridge, "fab-overlay", "--", "set", "Interface", "fab-overlay", "type=vxlan",
