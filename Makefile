@@ -111,9 +111,13 @@ $(DEMO): $(call sources,tests/Fabric.Demo tests/Fabric.Lab tests/Fabric.Kubernet
 	@touch $@
 
 .PHONY: demo
-demo: node-deps build ## Three nodes, nine pods, and what happens to them (K8S=1: as a Kubernetes cluster; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1)
+demo: node-deps build ## Three nodes, nine pods, and what happens to them (K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1)
 	@$(MAKE) --no-print-directory -s $(DEMO)
+ifneq ($(KERNEL),)
+	@$$(scripts/guest.sh --needed && echo scripts/guest.sh) dotnet $(DEMO) --kernel
+else
 	@dotnet $(DEMO) $(if $(COMPAT),--compat,$(if $(K8S),--kubernetes,$(if $(KEEP),--keep) $(if $(STORE),--store=$(STORE))))
+endif
 
 .PHONY: upgrade
 upgrade: node-deps build ## Go from the agent of FROM=REVISION to this one and back, node by node under traffic

@@ -28,7 +28,6 @@ internal sealed class CompatDemo(Report report)
         using var wire = LabUnderlay.Create();
         using var api = await report.DoAsync("starting the Kubernetes API", () => Task.Run(() => LabApi.Start(ServerAddress, Places.Definitions, isSecure: true), cancellationToken));
         wire.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-        wire.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         await using var way = new LabRelay(wire.Namespace, IPAddress.Parse(ServerAddress), api.Port, api.Port);
         try
         {
@@ -40,10 +39,7 @@ internal sealed class CompatDemo(Report report)
             await VSwitchAsync(api, cancellationToken);
             await MultusAsync(api, cancellationToken);
             await EndAsync(before, cancellationToken);
-            report.Heading(report.Broken == 0
-                ? $"All {report.Held} expectations held, in {Report.Seconds(report.Elapsed)}."
-                : $"{report.Broken} of {report.Held + report.Broken} expectations did NOT hold (✗ above).");
-            return report.Broken == 0 ? 0 : 1;
+            return report.Verdict();
         }
         catch (Exception e) when (e is LabException or DemoException or KubernetesException)
         {

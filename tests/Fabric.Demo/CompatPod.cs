@@ -5,12 +5,17 @@ namespace Fabric.Demo;
 
 /// <summary>A pod whose interfaces come from its user's own network configurations.</summary>
 /// <param name="uid">The uid of its Pod object.</param>
-internal sealed class CompatPod(KubernetesNode node, string name, string uid) : IDisposable
+internal sealed class CompatPod(KubernetesNode node, string name, string uid, bool ipv6 = false) : IDisposable
 {
-    private readonly LabNamespace _network = LabNamespace.Create("pod");
+    private readonly LabNamespace _network = LabNamespace.Create("pod", ipv6);
     private readonly Stack<(string IfName, JsonObject Configuration, JsonNode Result)> _attached = [];
 
     public string Name => name;
+
+    public LabNamespace Network => _network;
+
+    /// <summary>Of the interface that was attached last.</summary>
+    public IEnumerable<string> Addresses => _attached.Peek().Result["ips"]!.AsArray().Select(ip => $"{ip!["address"]}".Split('/')[0]);
 
     /// <summary>What CNI's ADD does for a list of plugins, or for a single one: each gets the result of the one before.</summary>
     /// <returns>The interface's first address.</returns>
@@ -25,7 +30,7 @@ internal sealed class CompatPod(KubernetesNode node, string name, string uid) : 
             result = JsonNode.Parse(Call("ADD", ifName, plugin, result))!;
             _attached.Push((ifName, plugin, result));
         }
-        return result!["ips"]![0]!["address"]!.GetValue<string>().Split('/')[0];
+        return Addresses.First();
     }
 
     public string AddressOf(string device) =>

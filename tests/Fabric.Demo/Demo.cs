@@ -37,7 +37,7 @@ internal sealed class Demo(Report report, Store store)
 
         if (!keep)
             await EndAsync(nodes, pods, before, cancellationToken);
-        var code = Verdict();
+        var code = report.Verdict();
         if (keep)
             Guide.Write(report, pods);
         return code;
@@ -126,13 +126,5 @@ internal sealed class Demo(Report report, Store store)
         await ending.CompareAsync(nodes, before);
         await ending.DeleteNamespacesAsync(pods);
         await ending.StopAgentsAsync(nodes);
-    }
-
-    private int Verdict()
-    {
-        report.Heading(report.Broken == 0
-            ? $"All {report.Held} expectations held, in {Report.Seconds(report.Elapsed)}."
-            : $"{report.Broken} of {report.Held + report.Broken} expectations did NOT hold (✗ above).");
-        return report.Broken == 0 ? 0 : 1;
     }
 }

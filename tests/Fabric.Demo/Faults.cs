@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Fabric.Lab;
 
 namespace Fabric.Demo;
 
@@ -41,7 +42,7 @@ internal sealed class Faults(Report report, CancellationToken cancellationToken)
         // Not of the agent's doing and not for it to prevent: docs/architecture.md, Known limits.
         var tunnel = meanwhile.Stop();
         report.Line($"     {tunnel.Title} over the tunnel meanwhile: {tunnel.Sent} packets, {tunnel.Lost} lost"
-            + (tunnel.Lost > 0 ? ", as Open vSwitch's userspace datapath does when a port is added" : ""));
+            + (tunnel.Lost > 0 && !LabDatapath.Default.IsKernel ? ", as Open vSwitch's userspace datapath does when a port is added" : ""));
         using var echo = Echo.Open(other.Net.Inside);
         report.Expect(echo.Once(added.Address, 1) is not null, $"{other.Name} reaches the new {added.Name}");
         return added;

@@ -38,7 +38,6 @@ internal sealed class KubernetesDemo(Report report)
         if (!api.IsReal)
             report.Line($"   (no kube-apiserver: {LabKubernetes.Missing})");
         wire.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
-        wire.Namespace.Run("ethtool", "-K", LabUnderlay.Device, "tx", "off");
         await using var way = new LabRelay(wire.Namespace, IPAddress.Parse(ServerAddress), api.Port, api.Port);
         try
         {
@@ -53,10 +52,7 @@ internal sealed class KubernetesDemo(Report report)
             await new AddressChapter(report, api, wire, cancellationToken).RunAsync(_nodes, _pods, node => node.StartAgent(WithoutKubeProxy));
             await KillAsync(cancellationToken);
             await DeleteAsync(api, cancellationToken);
-            report.Heading(report.Broken == 0
-                ? $"All {report.Held} expectations held, in {Report.Seconds(report.Elapsed)}."
-                : $"{report.Broken} of {report.Held + report.Broken} expectations did NOT hold (✗ above).");
-            return report.Broken == 0 ? 0 : 1;
+            return report.Verdict();
         }
         catch (Exception e) when (e is LabException or DemoException or KubernetesException)
         {

@@ -31,6 +31,9 @@ internal sealed class KubernetesNode : IDisposable
 
     public string PodCidr => string.Create(CultureInfo.InvariantCulture, $"10.244.{_lab.Index}.0/24");
 
+    /// <summary>The IPv6 one too on a dual-stack underlay.</summary>
+    private string[] PodCidrs => _lab.AddressV6 is null ? [PodCidr] : [PodCidr, $"fd00:10:244:{_lab.Index}::/64"];
+
     /// <summary>Its network and its Open vSwitch.</summary>
     public LabNode Lab => _lab;
 
@@ -67,7 +70,7 @@ internal sealed class KubernetesNode : IDisposable
             "nsenter", $"--net={_lab.Namespace.NetnsPath}", "--", "sh", "-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh",
             AgentLog, Places.Agent, "--node-name", Name, "--state-dir", Path.Combine(_folder, "state"),
             "--cluster-store", $"kubernetes:?kubeconfig={_api.KubeconfigFor($"agent-{Name}")}", "--pod-cidr-source", "kubernetes",
-            "--lease-duration", "5s", "--datapath-type", "netdev", "--ovs-db", _lab.Ovs.Endpoint, "--ovs-run-dir", _lab.Ovs.RunFolder,
+            "--lease-duration", "5s", "--datapath-type", _lab.Ovs.Datapath.Type, "--ovs-db", _lab.Ovs.Endpoint, "--ovs-run-dir", _lab.Ovs.RunFolder,
             "--install-cni-bin", BinDir, "--install-cni-conf", ConfDir, "--install-cni-from", Places.Plugin,
             "--cni-socket", CniSocket, "--admin-socket", Path.Combine(_folder, "admin.sock"), "--health-address", "off", .. options,
         ];
@@ -106,7 +109,7 @@ internal sealed class KubernetesNode : IDisposable
 
     private async Task PutObjectAsync()
     {
-        await _api.Admin.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta(Name), new NodeSpec([PodCidr])), default);
+        await _api.Admin.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta(Name), new NodeSpec([.. PodCidrs])), default);
         await _api.Admin.PatchAsync(NodeObject.Resource, null, Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(
             $$$"""{"status": {"addresses": [{"type": "InternalIP", "address": "{{{Address}}}"}]}}""")), "status", default);
     }

@@ -7,8 +7,8 @@ namespace Fabric.Demo;
 
 /// <summary>A node: a network namespace with its own Open vSwitch and its own agent.</summary>
 /// <remarks>
-/// The userspace datapath is used, so that the demo runs on any kernel. It routes its tunnels by the addresses of its own
-/// bridges: the NIC is a port of <c>br-phy</c>, and the node's address is on that bridge.
+/// With the kernel datapath the node's address is on its NIC. The userspace datapath routes its tunnels by the addresses of its
+/// own bridges: there the NIC is a port of <c>br-phy</c>, and the address is on that bridge.
 /// </remarks>
 internal sealed class Node
 {
@@ -72,18 +72,14 @@ internal sealed class Node
         // A veth's link-local address would become an end of the userspace datapath's tunnels.
         node.Net.Run("sysctl", "-qw", "net.ipv6.conf.default.disable_ipv6=1");
         wire.Connect($"to-{letter}", node.Net, Nic);
-        // The datapath reads frames by a packet socket; without this the kernel would answer each of them once more.
-        node.Net.Run(["nft", "-f", "-"],
-            $"table netdev wire {{ chain in {{ type filter hook ingress device {Nic} priority 0; policy drop; }}; }}\n");
         var file = Path.Combine(node.Switch, "conf.db");
         LabCommand.Run("ovsdb-tool", "create", file, Places.OvsSchema);
         node.StartDaemon("ovsdb-server", file, $"--remote=p{node.Database}");
         node.Vsctl("--no-wait", "init");
         node.StartSwitch();
-        node.Vsctl("add-br", UnderlayBridge, "--", "set", "Bridge", UnderlayBridge, "datapath_type=netdev",
-            "--", "add-port", UnderlayBridge, Nic);
-        node.Net.Ip("address", "add", $"{node.Address}/24", "dev", UnderlayBridge);
-        node.Net.Ip("link", "set", UnderlayBridge, "up");
+        var device = LabDatapath.Default.IsKernel ? Nic : node.AddUnderlayBridge();
+        node.Net.Ip("address", "add", $"{node.Address}/24", "dev", device);
+        node.Net.Ip("link", "set", device, "up");
         return node;
     }
 
@@ -109,7 +105,7 @@ internal sealed class Node
             "ip", "netns", "exec", Net.Name, "sh", "-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", AgentLog,
             Places.Agent, "--node-name", Name, "--state-dir", Path.Combine(_folder, "state"),
             "--cluster-store", _store, "--underlay-address", $"{Address}",
-            "--datapath-type", "netdev", "--ovs-db", Database, "--ovs-run-dir", Switch,
+            "--datapath-type", LabDatapath.Default.Type, "--ovs-db", Database, "--ovs-run-dir", Switch,
             "--cni-socket", CniSocket, "--admin-socket", AdminSocket, .. _options,
         ];
         foreach (var word in command)
@@ -187,6 +183,14 @@ internal sealed class Node
         LabCommand.Run("ovs-vsctl", [$"--db={Database}", "--timeout=10", .. arguments], _environment);
 
     public string Ofctl(params string[] arguments) => LabCommand.Run("ovs-ofctl", arguments, _environment);
+
+    private string AddUnderlayBridge()
+    {
+        // The datapath reads frames by a packet socket; without this the kernel would answer each of them once more.
+        Net.Run(["nft", "-f", "-"], $"table netdev wire {{ chain in {{ type filter hook ingress device {Nic} priority 0; policy drop; }}; }}\n");
+        Vsctl("add-br", UnderlayBridge, "--", "set", "Bridge", UnderlayBridge, "datapath_type=netdev", "--", "add-port", UnderlayBridge, Nic);
+        return UnderlayBridge;
+    }
 
     private string Tail() => File.Exists(AgentLog) ? string.Join('\n', File.ReadLines(AgentLog).TakeLast(5)) : "";
 

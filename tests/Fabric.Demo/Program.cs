@@ -10,6 +10,7 @@ const string Usage = """
       make demo            runs the demo and removes everything it made
       make demo K8S=1      the same as a Kubernetes cluster: containerd makes the pods, the API keeps the cluster's streams
       make demo COMPAT=1   configurations of ovs-cni, Linen, ovn4nfv, k-vswitch and Multus side by side in one cluster
+      make demo KERNEL=1   dual stack, a policy and a Service on the kernel datapath, in a guest if this kernel lacks the module
       make demo STORE=etcd keeps the cluster's streams in three members of etcd instead of a file
       make demo KEEP=1     leaves nodes and pods running, and says how to look around
       make down            removes what a kept (or killed) demo left
@@ -25,7 +26,8 @@ var down = args is ["down" or "--down"];
 var store = Store.File;
 var isKubernetes = args is ["--kubernetes"];
 var isCompat = args is ["--compat"];
-if (!down && !isKubernetes && !isCompat && !args.All(a => a == "--keep" || Store.TryParse(a, out store)))
+var isKernel = args is ["--kernel"];
+if (!down && !isKubernetes && !isCompat && !isKernel && !args.All(a => a == "--keep" || Store.TryParse(a, out store)))
 {
     Console.Error.WriteLine(Usage);
     return args is ["--help" or "-h"] ? 0 : 2;
@@ -71,7 +73,11 @@ try
 {
     if (Belongings.RemoveAll() > 0)
         report.Line("Removed what an earlier demo left.\n");
-    code = isKubernetes ? await new KubernetesDemo(report).RunAsync(stop.Token)
+    report.Line(isKernel || LabDatapath.Default.IsKernel
+        ? "Open vSwitch uses its kernel datapath, as on production nodes.\n"
+        : "Open vSwitch uses its userspace datapath here; make demo KERNEL=1 shows the kernel datapath.\n");
+    code = isKernel ? await new KernelDemo(report, stop.Token).RunAsync()
+        : isKubernetes ? await new KubernetesDemo(report).RunAsync(stop.Token)
         : isCompat ? await new CompatDemo(report).RunAsync(stop.Token)
         : await new Demo(report, store).RunAsync(keep, stop.Token);
 }

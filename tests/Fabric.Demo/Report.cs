@@ -80,6 +80,14 @@ internal sealed class Report(TextWriter output)
         output.WriteLine(Coloured("31", $"\n✗ {why}"));
     }
 
+    /// <summary>Says whether all expectations held.</summary>
+    /// <returns>The exit code: 0 if they did.</returns>
+    public int Verdict()
+    {
+        Heading(Broken == 0 ? $"All {Held} expectations held, in {Seconds(Elapsed)}." : $"{Broken} of {Held + Broken} expectations did NOT hold (✗ above).");
+        return Broken == 0 ? 0 : 1;
+    }
+
     public static string Seconds(TimeSpan time) => time.TotalSeconds < 1
         ? $"{time.TotalMilliseconds:0} ms"
         : $"{time.TotalSeconds:0.0} s";

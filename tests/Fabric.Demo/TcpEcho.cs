@@ -30,8 +30,9 @@ internal sealed class TcpEcho : IDisposable
 
     public static TcpEcho Listen(NetworkNamespace inside) => new(inside.Run(() =>
     {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        socket.Bind(new IPEndPoint(IPAddress.Any, Port));
+        // Dual stack wherever the kernel has IPv6.
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(socket.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any, Port));
         socket.Listen(64);
         return socket;
     }));
@@ -44,7 +45,7 @@ internal sealed class TcpEcho : IDisposable
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(within ?? Within);
-        using var socket = inside.Run(() => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        using var socket = inside.Run(() => new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
         try
         {
             await socket.ConnectAsync(server, deadline.Token);
@@ -94,7 +95,8 @@ internal sealed class TcpEcho : IDisposable
         try
         {
             await using var stream = new NetworkStream(socket, ownsSocket: true);
-            var name = Encoding.ASCII.GetBytes($"{((IPEndPoint)socket.RemoteEndPoint!).Address}");
+            var client = ((IPEndPoint)socket.RemoteEndPoint!).Address;
+            var name = Encoding.ASCII.GetBytes($"{(client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client)}");
             await stream.WriteAsync((byte[])[(byte)name.Length, .. name], cancellationToken);
             await stream.CopyToAsync(stream, cancellationToken);
         }

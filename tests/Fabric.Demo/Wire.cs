@@ -1,4 +1,5 @@
 using System.Net;
+using Fabric.Lab;
 
 namespace Fabric.Demo;
 
@@ -21,7 +22,7 @@ internal sealed class Wire
         net.Ip("link", "add", Bridge, "type", "bridge");
         net.Ip("address", "add", "172.30.0.254/24", "dev", Bridge);
         net.Ip("link", "set", Bridge, "up");
-        ComputeChecksums(net, Bridge);
+        PrepareSender(net, Bridge);
         return new Wire(net);
     }
 
@@ -36,9 +37,8 @@ internal sealed class Wire
         Net.Ip("link", "add", port, "type", "veth", "peer", "name", nic, "netns", node.Name);
         Net.Ip("link", "set", port, "master", Bridge, "up");
         node.Ip("link", "set", nic, "up");
-        ComputeChecksums(node, nic);
+        PrepareSender(node, nic);
     }
 
-    // Virtual devices pass on frames whose checksum nobody has computed yet, and the userspace datapath forwards them as they are.
-    private static void ComputeChecksums(Net net, string device) => net.Run("ethtool", "-K", device, "tx", "off");
+    private static void PrepareSender(Net net, string device) => LabDatapath.Default.PrepareSender(LabNamespace.Of(net.Path), device);
 }
