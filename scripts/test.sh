@@ -120,7 +120,7 @@ build_tests() {
   done
   # The full tier runs tests of these projects on the kernel datapath too.
   if [ "$TEST_TIER" = all ] && selected "$kernel"; then
-    for name in Fabric.EndToEnd Fabric.Node.Tests; do build "$name" "tests/$name" || return 1; done
+    for name in Fabric.EndToEnd Fabric.Node.Tests Fabric.Linux.Tests; do build "$name" "tests/$name" || return 1; done
   fi
 }
 

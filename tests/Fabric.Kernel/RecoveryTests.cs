@@ -1,0 +1,136 @@
+namespace Fabric.Kernel;
+
+/// <summary>Traffic while the agent or ovs-vswitchd is down, and after ports were deleted.</summary>
+[Collection(nameof(KernelLab))]
+public sealed class RecoveryTests(KernelLab lab)
+{
+    private EndToEndNode Node => lab.First;
+
+    private Pod Client => lab.ClientOn(Node);
+
+    [SkippableFact]
+    public Task Neighbor_discovery_and_forwarding_work_while_the_agent_is_down() => lab.RunAsync(async () =>
+    {
+        var service = await lab.ServiceOfAsync(lab.ServerOn(lab.Second));
+        await ExpectTrafficAsync(Client, service);
+
+        Node.Agent!.Kill();
+        foreach (var network in (LabNamespace[])[Client.Namespace, lab.ServerOn(Node).Namespace, Node.Namespace])
+            network.Ip("neighbour", "flush", "all");
+        // Else cached datapath flows could hide that something needs the agent.
+        Node.Ovs.Appctl("revalidator/purge");
+        await ExpectTrafficAsync(Client, service);
+
+        await Node.StartAsync();
+        using var added = await lab.AddPodAsync(Node, "added");
+        await ExpectTrafficAsync(added, service);
+    });
+
+    [SkippableTheory]
+    [InlineData("fabric-gw")]
+    [InlineData("fabric-tunnel")]
+    public Task A_deleted_port_of_the_agent_is_recreated(string port) => lab.RunAsync(async () =>
+    {
+        var service = await lab.ServiceOfAsync(lab.ServerOn(lab.Second));
+        await ExpectTrafficAsync(Client, service);
+
+        Node.Ovs.Vsctl("del-port", EndToEndNode.BridgeName, port);
+
+        try
+        {
+            await LabWait.UntilAsync(() => Task.FromResult(Node.BridgePorts().Contains(port)), $"{port} is back", Expect.Deadline);
+            await ExpectTrafficAsync(Client, service);
+        }
+        catch (Exception)
+        {
+            // The lab starts it for the next test, and a starting agent creates its ports.
+            Node.Agent!.Kill();
+            throw;
+        }
+    });
+
+    [SkippableTheory]
+    [InlineData("exit")]
+    [InlineData("SIGKILL")]
+    public Task Established_connections_lose_no_packet_while_ovs_vswitchd_restarts(string end) => lab.RunAsync(async () =>
+    {
+        var service = await lab.ServiceOfAsync(lab.ServerOn(lab.Second));
+        await ExpectTrafficAsync(Client, service);
+        var connections = new List<Connection>();
+        try
+        {
+            foreach (var v6 in (bool[])[false, true])
+            {
+                foreach (var server in lab.Nodes.Select(lab.ServerOn))
+                    connections.Add(await Connection.OpenAsync(Protocol.Udp, Client.Namespace, server.Namespace, server.Ip(v6)));
+                var endpoint = lab.ServerOn(lab.Second);
+                connections.Add(await Connection.OpenAsync(Protocol.Udp, Client.Namespace, endpoint.Namespace, endpoint.Ip(v6), service.ClusterIp(v6)));
+            }
+            // The first packets of a connection have other conntrack states, and so other datapath flows, than the later ones.
+            foreach (var connection in Enumerable.Repeat(connections, 3).SelectMany(all => all))
+                await Expect.EchoAsync(connection, 100);
+
+            var restart = Task.Run(() => RestartSwitchAsync(end));
+            var losses = await Task.WhenAll(connections.Select(connection => LossesAsync(connection, restart)));
+            await restart;
+
+            Assert.True(losses.All(lost => lost.Count == 0), string.Join('\n', losses.SelectMany(lost => lost)));
+        }
+        finally
+        {
+            connections.ForEach(connection => connection.Dispose());
+        }
+        await ExpectTrafficAsync(Client, service);
+    });
+
+    /// <summary>Exchanges datagrams until the task has ended, and once more.</summary>
+    private static async Task<List<string>> LossesAsync(Connection connection, Task until)
+    {
+        var losses = new List<string>();
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+        for (var (number, isLast) = (1, false); !isLast; number++)
+        {
+            isLast = until.IsCompleted;
+            if (await connection.EchoAsync(100) is { } fault)
+                losses.Add($"{connection}, datagram {number}: {fault}");
+            await pace.WaitForNextTickAsync();
+        }
+        return losses;
+    }
+
+    private async Task RestartSwitchAsync(string end)
+    {
+        if (end == "exit")
+            Node.Ovs.StopVswitchd();
+        else
+            Node.Ovs.KillVswitchd();
+        try
+        {
+            await Expect.EventuallyAsync("the agent sets flow-restore-wait", Settings, HasRestoreWait);
+        }
+        finally
+        {
+            Node.Ovs.StartVswitchd();
+        }
+        await Expect.EventuallyAsync("the agent clears flow-restore-wait", Settings, settings => !HasRestoreWait(settings));
+        // Only now does ovs-vswitchd compare the kernel's flows with its tables.
+        await Expect.AnswerAsync(KernelLab.ServerName(Node), Client.Namespace, lab.ServerOn(Node).Address, KernelLab.Port, Protocol.Tcp);
+        Node.Ovs.Appctl("revalidator/wait");
+
+        string Settings() => Node.Ovs.Vsctl("get", "Open_vSwitch", ".", "other_config");
+
+        static bool HasRestoreWait(string settings) => settings.Contains("flow-restore-wait=\"true\"", StringComparison.Ordinal);
+    }
+
+    private async Task ExpectTrafficAsync(Pod client, Service service)
+    {
+        foreach (var v6 in (bool[])[false, true])
+        {
+            foreach (var node in lab.Nodes)
+                await Expect.AnswerAsync(KernelLab.ServerName(node), client.Namespace, lab.ServerOn(node).Ip(v6), KernelLab.Port, Protocol.Tcp);
+            await Expect.AnswerAsync("outside", client.Namespace, Addresses.Outside(v6), KernelLab.Port, Protocol.Tcp);
+            foreach (var from in (LabNamespace[])[client.Namespace, Node.Namespace])
+                await Expect.AnswerAsync(KernelLab.ServerName(lab.Second), from, service.ClusterIp(v6), Service.Port, Protocol.Tcp);
+        }
+    }
+}

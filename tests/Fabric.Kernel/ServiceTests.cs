@@ -1,0 +1,128 @@
+namespace Fabric.Kernel;
+
+/// <summary>Services, LoadBalancer IPs and egress IPs, on a node with Fabric's own proxy and on one with kube-proxy.</summary>
+[Collection(nameof(KernelLab))]
+public sealed class ServiceTests(KernelLab lab)
+{
+    private const int Port = Service.Port;
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
+    public Task Pods_the_node_and_outside_clients_reach_local_and_remote_endpoints(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
+    {
+        var node = lab.NodeOf(proxy);
+        var client = lab.ClientOn(node);
+        foreach (var server in lab.Nodes.Select(lab.ServerOn))
+        {
+            var service = await lab.ServiceOfAsync(server);
+            var name = KernelLab.ServerName(server.Node);
+            await Expect.AnswerAsync($"{name} {client.Ip(v6)}", client.Namespace, service.ClusterIp(v6), Port);
+            await Expect.AnswerAsync(name, node.Namespace, service.ClusterIp(v6), Port);
+            foreach (var from in (LabNamespace[])[lab.Outside, client.Namespace])
+                await Expect.AnswerAsync(name, from, node.Ip(v6), service.NodePort);
+            if (server.Node == node)
+                await Expect.AnswerAsync(name, server.Namespace, service.ClusterIp(v6), Port);
+
+            await Expect.RefusalAsync(client.Namespace, service.ClusterIp(v6), Service.SparePort, Protocol.Tcp, Protocol.Udp);
+            using var connection = await Connection.OpenAsync(Protocol.Tcp, client.Namespace, server.Namespace, server.Ip(v6), service.ClusterIp(v6));
+            await Expect.EchoAsync(connection, 200_000);
+        }
+    });
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
+    public Task Fragmented_datagrams_pass_through_a_ClusterIP(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
+    {
+        var node = lab.NodeOf(proxy);
+        foreach (var server in lab.Nodes.Select(lab.ServerOn))
+        {
+            var service = await lab.ServiceOfAsync(server);
+            foreach (var client in (LabNamespace[])[lab.ClientOn(node).Namespace, node.Namespace])
+            {
+                await Expect.AnswerAsync(KernelLab.ServerName(server.Node), client, service.ClusterIp(v6), Port, Protocol.Udp);
+                using var connection = await Connection.OpenAsync(Protocol.Udp, client, server.Namespace, server.Ip(v6), service.ClusterIp(v6));
+                await Expect.EchoAsync(connection, 5_000);
+            }
+        }
+    });
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    public Task A_Service_without_endpoints_refuses_all_protocols(bool v6) => lab.RunAsync(async () =>
+    {
+        var service = await Service.CreateAsync(lab, [], "NodePort");
+
+        await Expect.RefusalAsync(lab.ClientOn(lab.First).Namespace, service.ClusterIp(v6), Port);
+        await Expect.RefusalAsync(lab.First.Namespace, service.ClusterIp(v6), Port);
+        await Expect.RefusalAsync(lab.Outside, lab.First.Ip(v6), service.NodePort);
+    });
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    public Task Connections_spread_over_the_endpoints(bool v6) => lab.RunAsync(async () =>
+    {
+        var service = await Service.CreateAsync(lab, [.. lab.Nodes.Select(lab.ServerOn)]);
+
+        foreach (var node in lab.Nodes)
+            await Expect.AnswerAsync(KernelLab.ServerName(node), lab.ClientOn(lab.First).Namespace, service.ClusterIp(v6), Port);
+    });
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    public Task Session_affinity_holds_from_a_clients_first_connection(bool v6) => lab.RunAsync(async () =>
+    {
+        Pod[] endpoints = [lab.ServerOn(lab.First), lab.ServerOn(lab.Second), lab.ClientOn(lab.Second)];
+        var client = lab.ClientOn(lab.First);
+        foreach (var endpoint in endpoints)
+            await Expect.AnswerAsync(endpoint == endpoints[2] ? "client" : KernelLab.ServerName(endpoint.Node), client.Namespace, endpoint.Ip(v6), KernelLab.Port);
+
+        for (var round = 0; round < 4; round++)
+        {
+            var service = await Service.CreateAsync(lab, endpoints, spec: "sessionAffinity: ClientIP,");
+            // Another client finds out that the Service is served, so that the first connection below is the client's first.
+            await Expect.EventuallyAsync(
+                "the Service answers", () => Sockets.AskAsync(lab.First.Namespace, Protocol.Tcp, service.ClusterIp(v6), Port, Expect.PacketTimeout), IsAnswer);
+
+            var answers = new List<string>();
+            for (var i = 0; i < 8; i++)
+                answers.Add(await Sockets.AskAsync(client.Namespace, Protocol.Tcp, service.ClusterIp(v6), Port, Expect.Deadline));
+
+            Assert.True(IsAnswer(answers[0]) && answers.Distinct().Count() == 1, string.Join(", ", answers));
+        }
+
+        static bool IsAnswer(string answer) => answer.Contains(' ', StringComparison.Ordinal);
+    });
+
+    [SkippableTheory]
+    [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
+    public Task A_LoadBalancer_IP_is_announced_and_keeps_the_clients_address(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
+    {
+        var node = lab.NodeOf(proxy);
+        // Only a node with an endpoint announces the address of such a Service.
+        var service = await Service.CreateAsync(lab, [lab.ServerOn(node)], "LoadBalancer", "externalTrafficPolicy: Local,");
+
+        await Expect.AnswerAsync($"{KernelLab.ServerName(node)} {Addresses.Outside(v6)}", lab.Outside, service.LoadBalancerIp(v6), Port);
+        await Expect.AnswerAsync(KernelLab.ServerName(node), lab.ClientOn(node).Namespace, service.LoadBalancerIp(v6), Port);
+    });
+
+    [SkippableFact]
+    public Task Selected_pods_of_both_nodes_leave_under_the_egress_IPs() => lab.RunAsync(async () =>
+    {
+        const string V4 = "10.90.0.199", V6 = "fd00:90::199";
+        await using var egress = await lab.Api.CreateAsync($$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: EgressAddress
+            metadata: {name: servers}
+            spec: {namespaceSelector: {}, podSelector: {matchLabels: {app: server} }, addresses: [{{V4}}, '{{V6}}']}
+            """);
+
+        foreach (var v6 in (bool[])[false, true])
+        {
+            foreach (var node in lab.Nodes)
+            {
+                await Expect.AnswerAsync($"outside {(v6 ? V6 : V4)}", lab.ServerOn(node).Namespace, Addresses.Outside(v6), KernelLab.Port);
+                await Expect.AnswerAsync($"outside {node.Ip(v6)}", lab.ClientOn(node).Namespace, Addresses.Outside(v6), KernelLab.Port);
+            }
+        }
+    });
+}
