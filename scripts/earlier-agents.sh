@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
 last_release=1709fa84
-format_file=src/Fabric.Messages/FormatLevel.cs
+format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 
 commit_of() {
   git rev-parse --verify --quiet "$1^{commit}" || {
@@ -30,8 +30,9 @@ build_agent() (
 )
 
 released=$(commit_of "${1:-$last_release}")
+newest=$(newest_format <"$format_file")
 older=$released
-if [ "$(git show "$released:$format_file" 2>/dev/null | newest_format)" = "$(newest_format <"$format_file")" ]; then
+if [ "$(git show "$released:$format_file" 2>/dev/null | newest_format)" = "$newest" ]; then
   older=$(commit_of "$(git log -1 --format=%H -G' Newest = ' "$released" -- "$format_file")^")
 fi
 build_agent "$released"
