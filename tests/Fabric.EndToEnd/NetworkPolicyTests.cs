@@ -11,7 +11,15 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
     /// <summary>How long a packet may take that is expected to come. Those that are not are waited for as long.</summary>
     private static readonly TimeSpan AnswerWithin = TimeSpan.FromMilliseconds(250);
 
-    public static TheoryData<string> Scenarios => [.. PolicyScenarios.All.Select(s => s.Name)];
+    /// <summary>Every sixth scenario, so that the quick tier has some of each kind.</summary>
+    public static TheoryData<string> Scenarios => [.. PolicyScenarios.All.Where((_, index) => index % 6 == 0).Select(s => s.Name)];
+
+    public static TheoryData<string> RemainingScenarios => [.. PolicyScenarios.All.Select(s => s.Name).Except<string>(Scenarios)];
+
+    [SkippableTheory]
+    [Trait("Tier", "all")]
+    [MemberData(nameof(RemainingScenarios))]
+    public Task Exactly_what_policies_allow_gets_through_in_the_remaining_scenarios(string scenario) => Exactly_what_policies_allow_gets_through(scenario);
 
     [SkippableTheory]
     [MemberData(nameof(Scenarios))]
