@@ -27,6 +27,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
 
     /// <summary><c>make picture</c> takes it from where this test leaves it.</summary>
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task The_picture_in_the_README_is_small_enough_for_it() => broken.TestAsync("picture", async page =>
     {
         await AskAsync(page, "checkout", BrokenLab.Client, "database", BrokenLab.Database);

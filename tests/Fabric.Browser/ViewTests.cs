@@ -23,6 +23,7 @@ public sealed class ViewTests(MadeUpPage made)
     [SkippableTheory]
     [InlineData(1280, ColorScheme.Light)]
     [InlineData(1024, ColorScheme.Dark)]
+    [Trait("Tier", "all")]
     public async Task Every_view_fits_its_window_and_can_be_read_by_everybody(int width, ColorScheme colors)
     {
         Skip.If(Chromium.Missing is not null, Chromium.Missing);

@@ -32,6 +32,7 @@ public sealed class VisitorTests(MadeUpPage made)
     }
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public async Task The_page_ends_with_the_command_and_says_so()
     {
         Skip.If(Chromium.Missing is not null, Chromium.Missing);

@@ -82,6 +82,7 @@ public sealed partial class FurtherInterfacesTests
 
     /// <summary>The demo sfc-setup of OPNFV's plugin. Its file names the network of each end at the other end, and only the subnets are right.</summary>
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_machine_and_a_pod_on_the_left_reach_the_outside_through_the_chain_of_the_first_demo() => lab.TestAsync(async () =>
     {
         const string Internet = "203.0.113.9";

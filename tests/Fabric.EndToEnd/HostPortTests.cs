@@ -93,6 +93,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_deleted_rule_comes_back_and_the_agents_death_changes_nothing() => lab.TestAsync(async () =>
     {
         using var pod = await AddAsync($$"""{"hostPort": 7083, "containerPort": {{PodPort}}}""");

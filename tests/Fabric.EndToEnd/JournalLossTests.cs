@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 public sealed class JournalLossLab() : EndToEndLab(2);
 
 /// <summary>A node whose journal is lost while pods are attached: it is rebuilt from Open vSwitch, kernel and store.</summary>
+[Trait("Tier", "all")]
 public sealed class JournalLossTests(JournalLossLab lab) : IClassFixture<JournalLossLab>
 {
     [SkippableTheory]

@@ -24,6 +24,7 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_clean_stop_hands_the_singletons_over_at_once() => lab.TestAsync(async () =>
     {
         var holder = await WaitForSingletonsAsync(lab.Nodes);

@@ -78,6 +78,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task What_others_did_to_the_bridge_is_repaired_and_recorded_and_a_lost_veth_is_an_orphan() => lab.TestAsync(async () =>
     {
         // The audit and the search for orphans both come every 30 s. An audit may come in the middle of what follows; the next one finds the rest.

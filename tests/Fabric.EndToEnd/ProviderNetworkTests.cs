@@ -87,6 +87,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     [InlineData("eth7", "there is no interface eth7")]
     [InlineData(LabNode.UnderlayNic, $"{LabNode.UnderlayNic} is a port of the Open vSwitch bridge {LabNode.UnderlayBridge}")]
     [InlineData("fabt-addr", "fabt-addr has the node's own address 192.0.2.77")]
+    [Trait("Tier", "all")]
     public Task An_interface_that_can_t_be_joined_is_named_and_left_alone(string nic, string why) => lab.TestAsync(async () =>
     {
         if (nic == lab.First.Lab.UnderlayDevice)

@@ -73,6 +73,7 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task What_somebody_changes_is_repaired_and_the_commands_know_the_port() => lab.TestAsync(async () =>
     {
         var function = lab.NewFunction();

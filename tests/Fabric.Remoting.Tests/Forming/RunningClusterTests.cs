@@ -111,6 +111,7 @@ public sealed class RunningClusterTests : ClusterBench
     }
 
     [Fact]
+    [Trait("Tier", "all")]
     public async Task Two_parts_that_have_given_each_other_up_become_one_again()
     {
         // Each part takes itself for the majority.
@@ -128,6 +129,7 @@ public sealed class RunningClusterTests : ClusterBench
     }
 
     [Fact]
+    [Trait("Tier", "all")]
     public async Task An_agent_whom_a_member_has_let_in_that_was_leaving_begins_anew()
     {
         var members = await StartAsync(2);

@@ -50,6 +50,7 @@ public sealed class FurtherInterfaceTests
     }, s_all, []);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void After_a_crash_at_any_step_of_ADD_a_DEL_takes_all_of_them()
     {
         var steps = 0L;

@@ -46,10 +46,12 @@ public sealed class NodeFaultPointTests
         ForEachStepAway(isAdd: false);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void A_power_cut_at_any_step_of_ADD_leaves_nothing_behind() =>
         ForEachStep(isAdd: true, machine => machine.Reboot(lostWrites: 2, reusesInodes: true), retryIsAdd: true, reboots: true);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void A_full_disk_from_any_step_of_ADD_on_leaves_nothing_behind() =>
         ForEachStep(isAdd: true, machine => machine.DiskIsDown = true, retryIsAdd: true, fillsDisk: true);
 
