@@ -23,17 +23,20 @@ fi
 # What tests share, a daemon for instance, ends when their process exits; by default that is killed 100 ms after the last test.
 export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=30000
 
-# Tests of the tier "kernel" need modules of the guest's kernel: test-kernel.sh runs them.
-project=$name filter='Tier!=kernel'
-if [ "${TEST_TIER:-all}" = quick ]; then filter+='&Tier!=all'; fi
+project=$name conditions=()
+if [ "${TEST_TIER:-all}" = quick ]; then conditions+=('Tier!=all'); fi
+# Where this kernel lacks modules, test-kernel.sh runs these tests in its guest.
+if scripts/guest.sh --needed; then conditions+=('Tier!=kernel'); fi
 if [[ $name =~ ^(.*)\.([A-Z])-([A-Z])$ ]]; then
   project=${BASH_REMATCH[1]} classes=()
   for letter in {A..Z}; do
     if [[ $letter < ${BASH_REMATCH[2]} || $letter > ${BASH_REMATCH[3]} ]]; then continue; fi
     classes+=("FullyQualifiedName~$project.$letter")
   done
-  filter+="&($(IFS='|'; echo "${classes[*]}"))"
+  conditions+=("($(IFS='|'; echo "${classes[*]}"))")
 fi
+filter=()
+if [ ${#conditions[@]} -gt 0 ]; then filter=(--filter "$(IFS='&'; echo "${conditions[*]}")"); fi
 
 # Of the environment, only what is meant for tests. Agents, etcd and Open vSwitch take variables for options, clients for a proxy's address.
 environment=(LC_ALL=C.UTF-8)
@@ -48,7 +51,7 @@ for variable in $(compgen -e); do
 done
 
 began=$(now_ms)
-env -i "${environment[@]}" dotnet test "tests/$project/bin/Release/net10.0/$project.dll" --filter "$filter" --logger "trx;LogFileName=$name.trx" --results-directory "$results" \
+env -i "${environment[@]}" dotnet test "tests/$project/bin/Release/net10.0/$project.dll" "${filter[@]}" --logger "trx;LogFileName=$name.trx" --results-directory "$results" \
   --blame-hang-timeout "${FABRIC_TEST_HANG:-8m}" --blame-hang-dump-type none
 status=$?
 seconds $(($(now_ms) - began)) >"$results/$name.time"

@@ -104,7 +104,7 @@ report() {
 install_for_tests() {
   scripts/install-dependencies.sh || return 1
   scripts/install-kubernetes.sh >"$results/kubernetes" || return 1
-  if selected "$kernel" && [ "$(id -u)" = 0 ] && ! modprobe -qn openvswitch; then scripts/guest.sh --prepare; fi
+  if selected "$kernel" && scripts/guest.sh --needed; then scripts/guest.sh --prepare; fi
 }
 
 build() { step "building $1 (Release)" dotnet build "$2" -c Release -v q --nologo '-clp:NoSummary;ErrorsOnly' -tl:off; }
@@ -143,6 +143,11 @@ for name in "$@"; do
     finish
   fi
 done
+if selected "$kernel" && [ "$(id -u)" != 0 ]; then
+  echo "skipped $kernel: the tests on the kernel datapath need root"
+  skipped=1
+  mapfile -t names < <(test_projects "$@" | grep -vxF "$kernel")
+fi
 if ! scripts/install-dependencies.sh build; then
   fail_check 'the dependencies are not complete'
   finish

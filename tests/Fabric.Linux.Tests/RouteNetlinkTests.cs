@@ -54,6 +54,7 @@ public sealed class RouteNetlinkTests
     }
 
     [SkippableFact]
+    [Trait("Tier", "kernel")]
     public void A_vlan_interface_is_made_as_iproute2_sees_it()
     {
         using var scratch = Scratch(out var netlink);
