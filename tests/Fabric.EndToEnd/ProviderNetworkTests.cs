@@ -40,11 +40,19 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
             await ReachesAsync(pod.Namespace, "fd09:33::2");
             Assert.Contains(MacOf(pod.Namespace, "net0"), onVlan.Ip("neigh", "show", v4), StringComparison.Ordinal);
             Assert.Contains(MacOf(onVlan, "eth0"), pod.Namespace.Ip("neigh", "show", "172.16.33.2"), StringComparison.Ordinal);
+            // The LAN's fragments are larger than the tunnels' MTU.
+            foreach (var address in (string[])[v4, v6])
+                onVlan.Run("ping", "-c", "1", "-w", "15", "-s", "5000", "-n", address);
             Assert.False(Pings(onOtherVlan, v4), "another VLAN is another LAN");
             // Each node sends what it gets to its own pods only, so nothing arrives twice.
             Assert.DoesNotContain("DUP!", onVlan.Run("ping", "-c", "3", "-i", "0.2", "-n", v4), StringComparison.Ordinal);
         }
         await ReachesAsync(here.Namespace, AddressesOf(there).V4);
+        foreach (var address in (string[])[AddressesOf(there).V4, AddressesOf(there).V6])
+        {
+            Assert.Contains(" mtu 1450", here.Namespace.Ip("route", "get", address), StringComparison.Ordinal);
+            here.Namespace.Run("ping", "-c", "1", "-w", "15", "-s", "5000", "-n", address);
+        }
         using var server = LabTraffic.Serve(onVlan, 8080, "outside");
         Assert.Equal($"outside {AddressesOf(here).V4}", await LabTraffic.AskAsync(here.Namespace, "172.16.33.2", 8080));
         (await FabricTool.RunAsync(lab.First, "verify")).MustEndWith(0);

@@ -59,6 +59,9 @@ public interface IKernel
     /// <summary>The pod's interface as it is now, or null if there is none of that name.</summary>
     Task<PodLinkSeen?> InspectAsync(AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken);
 
+    /// <summary>The MTU of an interface of the node in bytes; null if there is none of that name.</summary>
+    Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken);
+
     /// <summary>All host ends with Fabric's alias.</summary>
     Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken);
 
@@ -87,6 +90,9 @@ public sealed record PodLinkRequest(
 {
     /// <summary>The least MTU of a link with IPv6 (RFC 8200, section 5). The kernel takes IPv6 off a link with less.</summary>
     public const int LeastIpv6MtuBytes = 1280;
+
+    /// <summary>The MTU of the pod's routes over this link, if it may send less than it receives; else null.</summary>
+    public int? PathMtuBytes { get; init; }
 
     /// <summary>Whether the port's bridge has the datapath <c>netdev</c>; null: as Fabric's own.</summary>
     public bool? IsUserspace { get; init; }

@@ -158,6 +158,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
                 [.. seen.Routes.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))])
             : null, cancellationToken);
 
+    public Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken) =>
+        RunAsync($"read the MTU of {name}", () => _host.FindLink(name.Value)?.MtuBytes, cancellationToken);
+
     public Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken) =>
         RunAsync("list links", () =>
         {
@@ -237,6 +240,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
         HostInterfaceName = request.HostInterface.Value,
         Attachment = LinkAlias.Of(request.Attachment),
         MtuBytes = request.MtuBytes,
+        PathMtuBytes = request.PathMtuBytes,
         Mac = request.Mac.ToPhysical(),
         Addresses = [.. request.Addresses.Select(a => new PodAddress(a.Address.ToNet(), a.PrefixLength))],
         Routes = [.. request.Routes.Select(r => new Fabric.Linux.Pods.PodRoute(

@@ -47,6 +47,9 @@ public sealed class Plumbing(NodeFold fold, Sandboxes sandboxes, PodLinkTurns li
                 ?? throw new KernelException(RejectionCode.Sandbox, "open the namespace", "no request holds its namespace open any more", false);
             step = "interface";
             var link = LinkOf(port);
+            // A pod on a provider network receives what the LAN carries, but its packets to other nodes' pods must fit the tunnels.
+            if (port.Request.Virtual is not null && fold.State.Bridge.Configured?.MtuBytes is { } tunnels && tunnels < link.MtuBytes)
+                link = link with { PathMtuBytes = tunnels };
             var made = await links.AttachAsync(link, sandbox, until);
             var madeAt = time.GetUtcNow();
             var there = await join(new NewLink(port, link, made, sandbox), next => step = next);

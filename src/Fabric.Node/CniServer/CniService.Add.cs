@@ -91,6 +91,9 @@ public sealed partial class CniService
         }
         // Until the attachment is in the journal, nothing else says that the network is needed here.
         using var use = joined;
+        // Machines on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
+        if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
+            node = node with { MtuBytes = lan };
         var wanted = Wanted(request, sandbox, node, use);
         if ((MissingFamily(wanted, request) ?? MtuFault(wanted, request)) is { } unfit)
             return (null, unfit);

@@ -116,6 +116,12 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         return ((SimulatedSandbox)sandbox).Namespace.Interfaces.GetValueOrDefault(attachment.IfName.Value)?.Seen;
     }
 
+    public async Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken)
+    {
+        await StepAsync("read an MTU", machine.Faults.KernelFails);
+        return _state.Links.GetValueOrDefault(name.Value)?.MtuBytes;
+    }
+
     public async Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken)
     {
         await StepAsync("list links", machine.Faults.KernelFails);
