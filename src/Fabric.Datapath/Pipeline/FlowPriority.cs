@@ -36,6 +36,7 @@ internal static class FlowPriority
     internal static class Conntrack
     {
         internal const ushort OwnAnswer = 300;
+        internal const ushort Fragment = 250;
         internal const ushort SourceRange = 210;
         internal const ushort Frontend = 200;
         internal const ushort OwnAddress = 150;

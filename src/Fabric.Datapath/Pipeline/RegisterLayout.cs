@@ -42,6 +42,9 @@ public static class RegisterLayout
     /// </summary>
     public static Subfield OfEgress { get; } = OxmField.Registers[0][10, 10];
 
+    /// <summary>reg0[11]: the packet came as a fragment, and has been through conntrack for reassembly.</summary>
+    public static Subfield Reassembled { get; } = OxmField.Registers[0][11, 11];
+
     /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[1].All;
 

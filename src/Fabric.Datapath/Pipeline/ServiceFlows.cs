@@ -53,6 +53,10 @@ public static class ServiceFlows
             Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnAnswer,
                 Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(s_itself[v6 ? 1 : 0]),
                 FlowAction.Move(source, target), Translate(PipelineTable.EndpointConntrack));
+            // Fragments have no ports for a match, and later fragments of IPv6 no protocol. The kernel datapath goes on with the whole datagram.
+            Add(PipelineTable.Conntrack, FlowPriority.Conntrack.Fragment,
+                family.IpFrag(IpFragment.Yes).OfPodOrHost().OfNetwork(network).Reg(RegisterLayout.Reassembled, 0),
+                FlowAction.Load(RegisterLayout.Reassembled, 1), FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)PipelineTable.Conntrack));
             Add(PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.OwnAnswer, family.CtState(CtStates.Rpl | CtStates.Trk),
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
             Add(PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.Track, family,

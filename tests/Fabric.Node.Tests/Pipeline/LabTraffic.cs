@@ -9,6 +9,8 @@ namespace Fabric.Node.Tests.Pipeline;
 /// <summary>Sockets inside a lab's namespaces: a socket stays in the namespace in which it was made.</summary>
 internal static class LabTraffic
 {
+    private const int MaxDatagramBytes = 8192;
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     internal static Socket Open(LabNamespace at, AddressFamily family, SocketType type)
@@ -66,7 +68,7 @@ internal static class LabTraffic
     /// <summary>
     /// What a server says to one datagram, provided that the answer comes from where it was sent to; null if none comes in time.
     /// </summary>
-    internal static async Task<string?> AskDatagramAsync(LabNamespace at, string address, int port, int sourcePort = 0)
+    internal static async Task<string?> AskDatagramAsync(LabNamespace at, string address, int port, int sourcePort = 0, int bytes = 4)
     {
         var target = IPAddress.Parse(address);
         using var socket = Open(at, target.AddressFamily, SocketType.Dgram);
@@ -77,9 +79,9 @@ internal static class LabTraffic
         try
         {
             await socket.ConnectAsync(target, port, deadline.Token);
-            await socket.SendAsync("who?"u8.ToArray(), deadline.Token);
-            var buffer = new byte[200];
-            return Encoding.ASCII.GetString(buffer, 0, await socket.ReceiveAsync(buffer, deadline.Token));
+            await socket.SendAsync(Encoding.ASCII.GetBytes("who?".PadRight(bytes)), deadline.Token);
+            var buffer = new byte[MaxDatagramBytes];
+            return Encoding.ASCII.GetString(buffer, 0, await socket.ReceiveAsync(buffer, deadline.Token)).TrimEnd();
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException)
         {
@@ -119,14 +121,16 @@ internal static class LabTraffic
 
     private static async Task AnswerDatagramsAsync(Socket socket, string name)
     {
-        var buffer = new byte[200];
+        var buffer = new byte[MaxDatagramBytes];
         var anyone = new IPEndPoint(socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0);
         while (true)
         {
             try
             {
-                var from = (IPEndPoint)(await socket.ReceiveFromAsync(buffer, anyone)).RemoteEndPoint;
-                await socket.SendToAsync(Encoding.ASCII.GetBytes($"{name} {Shown(from)}"), from);
+                var received = await socket.ReceiveFromAsync(buffer, anyone);
+                var from = (IPEndPoint)received.RemoteEndPoint;
+                // A large question gets an answer as large, so that both directions are fragmented.
+                await socket.SendToAsync(Encoding.ASCII.GetBytes($"{name} {Shown(from)}".PadRight(received.ReceivedBytes > 1000 ? received.ReceivedBytes : 0)), from);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {

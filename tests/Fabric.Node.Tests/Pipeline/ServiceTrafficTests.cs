@@ -176,6 +176,19 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
         }
     }
 
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Fragmented_datagrams_between_pods_pass_the_flows_of_Services(bool v6)
+    {
+        NeedsLab();
+        foreach (var (pod, name) in new[] { (lab.Pod1B, "1B"), (lab.Pod2A, "2A") })
+        {
+            using var server = LabTraffic.ServeDatagrams(pod.Namespace, IPAddress.Parse(pod.Address(v6)), 7054, name);
+            Assert.Equal($"{name} {lab.Pod1A.Address(v6)}", await LabTraffic.AskDatagramAsync(lab.Pod1A.Namespace, pod.Address(v6), 7054, bytes: 5000));
+        }
+    }
+
     private static ServiceFrontend Frontend(bool v6, params string[] endpoints) => new(1, "shop", "web", "", PolicyPort.Tcp, 80,
         [new ServiceAddress(IpAddress.Parse(v6 ? Service6 : Service4))], 0, [.. endpoints.Select(e => new ServiceEndpoint(IpAddress.Parse(e), 8080)).Order()]);
 
