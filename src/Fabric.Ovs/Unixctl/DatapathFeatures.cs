@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.Ovs.Unixctl;
 
-/// <summary>What a running ovs-vswitchd and the datapath of a bridge can do (<c>version</c>, <c>dpif/show-dp-features</c>; ovs-vswitchd(8)).</summary>
+/// <summary>What a running ovs-vswitchd and the datapath of a bridge can do (<c>version</c>, <c>dpif/set-dp-features</c>; ovs-vswitchd(8)).</summary>
 /// <param name="Version">Null if the answer has no version number.</param>
 /// <param name="Missing">The features that the datapath lacks, by Open vSwitch's names, such as <c>CT state NAT</c>.</param>
 public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedSet<string> Missing)
@@ -14,12 +14,16 @@ public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedS
     {
         ArgumentNullException.ThrowIfNull(vswitchd);
         var version = await vswitchd.CallAsync("version", [], cancellation).ConfigureAwait(false);
-        var features = await vswitchd.CallAsync("dpif/show-dp-features", [bridge], cancellation).ConfigureAwait(false);
+        // Without a feature it sets nothing, and lists the values in effect. show-dp-features has only those of the start.
+        var features = await vswitchd.CallAsync("dpif/set-dp-features", [bridge], cancellation).ConfigureAwait(false);
         return new DatapathFeatures(
             System.Version.TryParse(Number().Match(version).Value, out var number) ? number : null,
-            [.. features.Split('\n').Select(line => line.Split(':', StringSplitOptions.TrimEntries)).Where(pair => pair is [_, "No"]).Select(pair => pair[0])]);
+            [.. Lacking().Matches(features).Select(match => match.Groups[1].Value)]);
     }
 
     [GeneratedRegex(@"\d+\.\d+\.\d+")]
     private static partial Regex Number();
+
+    [GeneratedRegex(@"\((.+)\) : \[run time\]:false")]
+    private static partial Regex Lacking();
 }
