@@ -38,7 +38,8 @@ public abstract partial class SwitchContract
     public Task A_deleted_gateway_or_tunnel_port_is_a_fault_until_connecting_has_recreated_it() => RunAsync(async bench =>
     {
         var ovs = await ConnectedAsync(bench);
-        foreach (var (port, number) in new[] { (SwitchBench.Bridge.Gateway, SwitchBench.Bridge.GatewayOfPort), (SwitchBench.Bridge.TunnelPort, SwitchBench.Bridge.TunnelOfPort) })
+        var bridge = SwitchBench.Bridge;
+        foreach (var (port, number) in new[] { (bridge.Gateway, bridge.GatewayOfPort), (bridge.TunnelPort, bridge.TunnelOfPort) })
         {
             Assert.Null(ovs.BridgeFault);
 

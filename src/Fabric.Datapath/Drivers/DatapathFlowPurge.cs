@@ -16,7 +16,8 @@ internal sealed class DatapathFlowPurge(string runDirectory, TimeProvider time)
 
     private bool _isDue;
 
-    public static bool IsNeeded(string datapathType, Version? version) => !DatapathTypes.IsKernel(datapathType) && version is not null && version < new Version(3, 1, 3);
+    public static bool IsNeeded(string datapathType, Version? version) =>
+        !DatapathTypes.IsKernel(datapathType) && version is not null && version < new Version(3, 1, 3);
 
     public void Schedule(CancellationToken cancellationToken)
     {

@@ -24,7 +24,9 @@ public interface ISwitch
     /// </summary>
     string? BridgeFault { get; }
 
-    /// <summary>Called when the bridge has all its flows after <see cref="ConnectAsync"/>. Until then a restarted Open vSwitch may keep the kernel's old ones.</summary>
+    /// <summary>
+    /// Called when the bridge has all its flows after <see cref="ConnectAsync"/>. Until then a restarted Open vSwitch may keep the kernel's old ones.
+    /// </summary>
     Task FlowsRestoredAsync(CancellationToken cancellationToken);
 
     /// <summary>Fabric's ports on the bridge by name, as last heard from OVSDB.</summary>

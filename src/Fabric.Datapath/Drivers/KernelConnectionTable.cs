@@ -32,7 +32,8 @@ internal sealed class KernelConnectionTable(Action<string> failed) : IConnection
 
     private static bool Matches(CtTuple filter, ConntrackTuple tuple) =>
         filter.Source?.Equals(tuple.Source) != false && filter.Destination?.Equals(tuple.Destination) != false
-        && (filter.SourcePort == 0 || filter.SourcePort == tuple.SourcePort) && (filter.DestinationPort == 0 || filter.DestinationPort == tuple.DestinationPort);
+        && (filter.SourcePort == 0 || filter.SourcePort == tuple.SourcePort)
+        && (filter.DestinationPort == 0 || filter.DestinationPort == tuple.DestinationPort);
 
     private async Task RunAsync(Action<HostConnections> flush, CancellationToken cancellationToken)
     {

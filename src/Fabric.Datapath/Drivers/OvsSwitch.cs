@@ -256,7 +256,10 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
         catch (OpenFlowException e) when (e is { Failure: OpenFlowFailure.Refused, IsTransient: false } or { ErrorName: "OFPFMFC_TABLE_FULL" })
         {
             var limits = e.ErrorName.EndsWith("_DATAPATH_SUPPORT", StringComparison.Ordinal) && _datapathLimits is not null ? $" ({_datapathLimits})" : "";
-            throw new SwitchException(operation, $"{e.ErrorName}{limits} for {e.Change?.ToString() ?? e.Operation}", isTransient: false, e) { IsRefusal = true };
+            throw new SwitchException(operation, $"{e.ErrorName}{limits} for {e.Change?.ToString() ?? e.Operation}", isTransient: false, e)
+            {
+                IsRefusal = true,
+            };
         }
         catch (OpenFlowException e)
         {

@@ -8,7 +8,8 @@ namespace Fabric.Datapath.Drivers;
 /// <summary>The userspace datapath's connections, which ovs-vswitchd keeps itself.</summary>
 /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
 /// <param name="failed">Receives the reason if Open vSwitch refuses; the entries then time out.</param>
-internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, string datapathType, string runDirectory, Action<string> failed) : IConnectionTable
+internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, string datapathType, string runDirectory, Action<string> failed)
+    : IConnectionTable
 {
     /// <summary>A pass over a table of this size takes ovs-vswitchd's main thread a few milliseconds.</summary>
     private const int LargeTable = 10_000;

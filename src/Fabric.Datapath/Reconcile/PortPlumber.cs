@@ -54,7 +54,8 @@ public sealed class PortPlumber(
         }
         catch (OperationCanceledException) when (overdue.IsCancellationRequested)
         {
-            throw new SwitchException("attach", reconciler.Fault is { } fault ? $"Open vSwitch is not ready: {fault}" : "Open vSwitch does not answer", isTransient: true);
+            throw new SwitchException("attach",
+                reconciler.Fault is { } fault ? $"Open vSwitch is not ready: {fault}" : "Open vSwitch does not answer", isTransient: true);
         }
     }
 

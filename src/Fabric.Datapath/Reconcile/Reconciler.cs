@@ -28,12 +28,11 @@ public sealed partial class Reconciler
     private readonly IReconcileObserver _observer;
     private readonly ReconcileWaiters _waiters;
     private readonly SwitchPatience _patience;
+    private readonly PodPorts _ports;
     private readonly FlowSender _sender;
     private readonly ConnectionCleanup _connections;
     private readonly RefusedFlows _refusedFlows = new();
     private readonly AsyncSignal _wake = new();
-    private readonly HashSet<InterfaceName> _links = [];
-    private readonly Dictionary<InterfaceName, string> _refused = [];
     private readonly Dictionary<AttachmentId, CorrelationId> _detachedEarly = [];
     private bool _needsResync = true;
     private bool _wasInStep;
@@ -41,7 +40,6 @@ public sealed partial class Reconciler
     private bool _auditDue;
     private string _lastDrift = "";
     private bool _stopping;
-    private Task _adding = Task.CompletedTask;
     private CancellationToken _running;
     private long _lostAt;
     private string _lostBecause = "the agent was not connected yet";
@@ -57,6 +55,7 @@ public sealed partial class Reconciler
         _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(fold, ovs, this);
         _patience = new SwitchPatience(time, Loop);
+        _ports = new PodPorts(ovs, Wanted);
         _sender = new FlowSender(ovs);
         _connections = new ConnectionCleanup(ovs, OnFlushed);
         ovs.Changed = OnSwitchChanged;
@@ -101,19 +100,14 @@ public sealed partial class Reconciler
     /// <summary>Called when the host's end of an attachment exists, so that its port can be added.</summary>
     public void LinkAppeared(InterfaceName name)
     {
-        _links.Add(name);
-        _refused.Remove(name);
+        _ports.LinkAppeared(name);
         // Don't leave this to the next pass: Open vSwitch takes longest for a port, and a bundle may be under way now.
         if (IsInStep)
-            StartAdding();
+            _ports.StartAdding(_running);
         Wake();
     }
 
-    public void LinkVanished(InterfaceName name)
-    {
-        _links.Remove(name);
-        _refused.Remove(name);
-    }
+    public void LinkVanished(InterfaceName name) => _ports.LinkVanished(name);
 
     /// <summary>Takes an attachment out of the wanted state before the journal can say so, because a DEL does not wait for the disk.</summary>
     /// <param name="correlation">The correlation id of the DEL.</param>
@@ -129,7 +123,7 @@ public sealed partial class Reconciler
     internal bool IsDetachedEarly(AttachmentId attachment) => _detachedEarly.ContainsKey(attachment);
 
     /// <summary>Why the port can't be added, or null.</summary>
-    internal string? RefusalOf(InterfaceName name) => _refused.GetValueOrDefault(name);
+    internal string? RefusalOf(InterfaceName name) => _ports.RefusalOf(name);
 
     /// <summary>Why the attachment can't have its flows, or null.</summary>
     internal string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refusedFlows.Parts, _fold.State, _plan);
@@ -257,19 +251,18 @@ public sealed partial class Reconciler
             await CompareAsync(bridge, _plan.For(Wanted()), _grouped, recordsDrift: true, "drift", cancellationToken);
             _refusedFlows.RetryAll();
         }
-        // The port that had the name may be gone.
         if (resynced || isAudit)
-            _refused.Clear();
+            _ports.RetryRefused();
         // Use one state for the whole pass. The pass vouches for that state only, and the next one handles what arrives meanwhile.
         var state = Wanted();
-        StartAdding();
+        _ports.StartAdding(_running);
         await SetMetersAsync(state, cancellationToken);
         await ChangeFlowsAsync(bridge, state, cancellationToken);
         await DeleteMetersAsync(state, cancellationToken);
         _connections.Begin(bridge, state, cancellationToken);
         _waiters.Settle();
-        await FinishAddingAsync();
-        await RemovePortsAsync(state, cancellationToken);
+        await _ports.FinishAddingAsync();
+        await _ports.RemoveAsync(state, cancellationToken);
         await WatchPathsAsync(bridge, state, resynced || isAudit, cancellationToken);
         ReconciledOrdering = state.Ordering;
         Reconciled?.Invoke();
@@ -302,48 +295,6 @@ public sealed partial class Reconciler
         RecordLife(new NodeEvent.SwitchRecovered(_switch.Ports.Count, Programmed.Count, outage));
         Resynchronised?.Invoke();
     }
-
-    /// <summary>Adds ports beside the pass. The pass that waits for them gets a failure.</summary>
-    private void StartAdding()
-    {
-        if (_adding.IsCompletedSuccessfully)
-            _adding = AddPortsAsync();
-    }
-
-    private async Task FinishAddingAsync()
-    {
-        var adding = _adding;
-        try
-        {
-            await adding;
-        }
-        finally
-        {
-            // Another may have begun meanwhile.
-            if (ReferenceEquals(_adding, adding))
-                _adding = Task.CompletedTask;
-        }
-    }
-
-    private async Task AddPortsAsync()
-    {
-        var asked = new HashSet<InterfaceName>();
-        // Links that appear while a transaction is under way go into the next one together.
-        while (MissingPorts(asked) is { Length: > 0 } missing)
-        {
-            asked.UnionWith(missing.Select(p => p.Name));
-            foreach (var (name, reason) in await _switch.AddPortsAsync(missing, _running))
-                _refused[name] = reason;
-        }
-    }
-
-    private ImmutableArray<WantedPort> MissingPorts(HashSet<InterfaceName> asked) =>
-        [.. Wanted().Ports.Values
-            .Where(p => p.IsWanted && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
-                && !_switch.Ports.ContainsKey(p.Request.HostInterface) && !asked.Contains(p.Request.HostInterface)
-                && !_refused.ContainsKey(p.Request.HostInterface))
-            .Select(p => new WantedPort(p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod,
-                PortRecord.Of(p, _fold.State).Encode()))];
 
     private async Task ChangeFlowsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
     {
@@ -403,21 +354,6 @@ public sealed partial class Reconciler
 
     private static string Reason(FlowChange change) =>
         change.Owners.Length <= 3 ? string.Join(", ", change.Owners) : $"{change.Owners[0]} and {change.Owners.Length - 1} others";
-
-    private async Task RemovePortsAsync(NodeState state, CancellationToken cancellationToken)
-    {
-        // A port that this pass's state does not have may have been added beside the pass.
-        var newest = Wanted();
-        var extra = _switch.Ports.Values
-            .Where(p => p.Attachment is { } a && !IsWantedIn(state, a) && !IsWantedIn(newest, a))
-            .Select(p => p.Name)
-            .ToImmutableArray();
-        if (extra.Length > 0)
-            await _switch.RemovePortsAsync(extra, cancellationToken);
-    }
-
-    private static bool IsWantedIn(NodeState state, AttachmentId attachment) =>
-        state.Ports.TryGetValue(attachment, out var port) && port.IsWanted;
 
     private void Record(BridgeEvent.BridgeConfigured bridge, FlowEvent e, EventCause cause) =>
         _host.Tell(FlowRecorder.Id(bridge.Bridge), new FlowRecorder.Record(e), cause.Correlation, cause.Causation);

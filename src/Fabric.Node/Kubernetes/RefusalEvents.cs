@@ -57,7 +57,8 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
     private async Task<InvolvedObject?> FindAsync(FlowRefusal refusal, CancellationToken cancellationToken)
     {
         return await InAsync(PodObject.Resource) ?? await InAsync(ServiceObject.Resource) ?? await InAsync(NetworkObject.Resource)
-            ?? await InAsync(NetworkPolicyObject.Resource) ?? await InAsync(ClusterNetworkPolicyObject.Resource) ?? await InAsync(MultiNetworkPolicyObject.Resource);
+            ?? await InAsync(NetworkPolicyObject.Resource) ?? await InAsync(ClusterNetworkPolicyObject.Resource)
+            ?? await InAsync(MultiNetworkPolicyObject.Resource);
 
         // The agent may list all of these kinds, but not get all.
         async Task<InvolvedObject?> InAsync<T>(ResourceKind<T> kind)
@@ -67,8 +68,11 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
                 return null;
             try
             {
-                var page = await api.ListAsync(kind, new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}"), 1, null, null, cancellationToken);
-                return page.Items is [var found, ..] ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid) : null;
+                var named = new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}");
+                var page = await api.ListAsync(kind, named, 1, null, null, cancellationToken);
+                return page.Items is [var found, ..]
+                    ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid)
+                    : null;
             }
             catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
             {

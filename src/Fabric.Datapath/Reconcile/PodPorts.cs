@@ -1,0 +1,91 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Adds and removes pods' ports for the <see cref="Reconciler"/>. Adding runs beside its passes.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+/// <param name="wanted">Gives the newest desired state.</param>
+internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
+{
+    private readonly HashSet<InterfaceName> _links = [];
+    private readonly Dictionary<InterfaceName, string> _refused = [];
+    private Task _adding = Task.CompletedTask;
+
+    public void LinkAppeared(InterfaceName name)
+    {
+        _links.Add(name);
+        _refused.Remove(name);
+    }
+
+    public void LinkVanished(InterfaceName name)
+    {
+        _links.Remove(name);
+        _refused.Remove(name);
+    }
+
+    /// <summary>Why the port can't be added, or null.</summary>
+    public string? RefusalOf(InterfaceName name) => _refused.GetValueOrDefault(name);
+
+    /// <summary>Tries refused ports again, because the port that had the name may be gone.</summary>
+    public void RetryRefused() => _refused.Clear();
+
+    /// <summary>Begins to add the missing ports. <see cref="FinishAddingAsync"/> gets a failure.</summary>
+    public void StartAdding(CancellationToken cancellationToken)
+    {
+        if (_adding.IsCompletedSuccessfully)
+            _adding = AddAsync(cancellationToken);
+    }
+
+    public async Task FinishAddingAsync()
+    {
+        var adding = _adding;
+        try
+        {
+            await adding;
+        }
+        finally
+        {
+            // Another may have begun meanwhile.
+            if (ReferenceEquals(_adding, adding))
+                _adding = Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Removes the ports that neither a state whose flows are on the bridge nor the newest one wants.</summary>
+    public async Task RemoveAsync(NodeState state, CancellationToken cancellationToken)
+    {
+        // A port that this pass's state does not have may have been added beside the pass.
+        var newest = wanted();
+        var extra = ovs.Ports.Values
+            .Where(p => p.Attachment is { } a && !IsWantedIn(state, a) && !IsWantedIn(newest, a))
+            .Select(p => p.Name)
+            .ToImmutableArray();
+        if (extra.Length > 0)
+            await ovs.RemovePortsAsync(extra, cancellationToken);
+    }
+
+    private async Task AddAsync(CancellationToken cancellationToken)
+    {
+        var asked = new HashSet<InterfaceName>();
+        // Links that appear while a transaction is under way go into the next one together.
+        while (Missing(wanted(), asked) is { Length: > 0 } missing)
+        {
+            asked.UnionWith(missing.Select(p => p.Name));
+            foreach (var (name, reason) in await ovs.AddPortsAsync(missing, cancellationToken))
+                _refused[name] = reason;
+        }
+    }
+
+    private ImmutableArray<WantedPort> Missing(NodeState state, HashSet<InterfaceName> asked) =>
+        [.. state.Ports.Values
+            .Where(p => p.IsWanted && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
+                && !ovs.Ports.ContainsKey(p.Request.HostInterface) && !asked.Contains(p.Request.HostInterface)
+                && !_refused.ContainsKey(p.Request.HostInterface))
+            .Select(p => new WantedPort(p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod,
+                PortRecord.Of(p, state).Encode()))];
+
+    private static bool IsWantedIn(NodeState state, AttachmentId attachment) => state.Ports.TryGetValue(attachment, out var port) && port.IsWanted;
+}
