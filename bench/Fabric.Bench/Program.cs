@@ -36,6 +36,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("policies", true, results => PolicyBenchmark.RunAsync(results, rounds)),
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
     ("datapath", true, results => DatapathBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("mesh", true, MeshBenchmark.RunAsync),
     ("memory", true, MemoryBenchmark.RunAsync),
