@@ -119,7 +119,7 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
     public async Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken)
     {
         await StepAsync("read an MTU", machine.Faults.KernelFails);
-        return _state.Links.GetValueOrDefault(name.Value)?.MtuBytes;
+        return _state.Links.GetValueOrDefault(name.Value)?.Seen?.MtuBytes;
     }
 
     public async Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken)
