@@ -47,6 +47,7 @@ public abstract class EgressLab : KubernetesLab
     protected override void Unprepare() => _outside?.Dispose();
 }
 
+[Trait("Tier", "all")]
 public sealed class VxlanEgressAgentTests(VxlanEgressLab lab) : EgressAgentTests(lab), IClassFixture<VxlanEgressLab>;
 
 [Trait("Tier", "all")]

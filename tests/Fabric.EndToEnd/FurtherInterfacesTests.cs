@@ -103,6 +103,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_pod_of_onap_gets_the_address_and_mac_that_it_names() => lab.TestAsync(async () =>
     {
         await CreateAsync("ovn-prot-net", "192.168.1.0/24");
@@ -144,6 +145,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task What_multus_tells_of_its_own_interfaces_stays() => lab.TestAsync(async () =>
     {
         const string Multus = """[{"name":"pods","interface":"eth0","ips":["10.244.1.3"],"default":true,"dns":{}},{"name":"default/macvlan","interface":"net7"}]""";
@@ -159,6 +161,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task The_default_route_leads_where_the_annotation_says_and_pods_are_reached_as_before() => lab.TestAsync(async () =>
     {
         await CreateAsync("ovn-priv-net", "172.16.44.0/24");

@@ -10,6 +10,7 @@ public sealed class KubeProxyLab() : EgressLab("vxlan")
 [Trait("Tier", "all")]
 public sealed class KubeProxyIptablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "iptables"), IClassFixture<KubeProxyLab>;
 
+[Trait("Tier", "all")]
 public sealed class KubeProxyNftablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "nftables"), IClassFixture<KubeProxyLab>;
 
 /// <summary>The real kube-proxy beside the agents, and the change-over from it as docs/install.md has it.</summary>

@@ -9,6 +9,7 @@ namespace Fabric.EndToEnd;
 public sealed class ProviderNetworkLab() : KubernetesLab(2, isStore: true);
 
 /// <summary>Pods and machines outside of the cluster on one VLAN or LAN, as users of ovn4nfv's ProviderNetwork have them.</summary>
+[Trait("Tier", "all")]
 public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture<ProviderNetworkLab>
 {
     private const string Nic = "eth1";
@@ -95,7 +96,6 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     [InlineData("eth7", "there is no interface eth7")]
     [InlineData(LabNode.UnderlayNic, $"{LabNode.UnderlayNic} is a port of the Open vSwitch bridge {LabNode.UnderlayBridge}")]
     [InlineData("fabt-addr", "fabt-addr has the node's own address 192.0.2.77")]
-    [Trait("Tier", "all")]
     public Task An_interface_that_can_t_be_joined_is_named_and_left_alone(string nic, string why) => lab.TestAsync(async () =>
     {
         if (nic == lab.First.Lab.UnderlayDevice)
@@ -115,7 +115,6 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_interface_with_the_nodes_own_address_keeps_it_beside_the_pods_vlan() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();
@@ -154,7 +153,6 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_interface_that_gets_an_address_of_the_node_later_is_given_back() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();
@@ -173,7 +171,6 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Behind_a_bridge_of_the_users_node_and_pods_share_an_interface() => lab.TestAsync(async () =>
     {
         using var lan = NewLan();

@@ -39,6 +39,7 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Forced_it_takes_pods_ports_off_the_bridges_of_others_too() => lab.TestAsync(async () =>
     {
         using var node = NewNode();

@@ -60,6 +60,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task Only_nodes_with_pods_of_a_network_are_in_its_mesh_and_the_others_reach_it_if_it_is_routed() => lab.TestAsync(async () =>
     {
         await CreateAsync("green", "10.7.0.0/24,fd07::/64&routed=true");
