@@ -67,7 +67,7 @@ public static class EgressFlows
             FlowAction.Load(RegisterLayout.OfEgress, 1), FlowAction.Move(OxmField.TunId[0, 11], RegisterLayout.EgressNumber),
             .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack),
         ];
-        foreach (var (vtep, own) in PeerFlows.Ways(network, peer))
+        foreach (var (vtep, own) in PeerFlows.Inbound(network, peer))
         {
             var from = PeerFlows.Outer(Match.Any.From(network.TunnelPort), vtep, own);
             yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.EgressAnswer, from.TunId(Vni.OfEgressAnswers.Value), [.. enter]);

@@ -24,7 +24,7 @@ public static class PeerFlows
         var key = peer.Key ?? network.Vni.Value;
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var reachable = Ways(network, peer);
-        foreach (var (vtep, own) in reachable)
+        foreach (var (vtep, own) in Inbound(network, peer))
         {
             foreach (var block in peer.PodCidrs)
             {
@@ -50,6 +50,14 @@ public static class PeerFlows
     /// <summary>The peer's VTEPs that this node reaches, each with the own one of the family.</summary>
     internal static List<(IpAddress Vtep, IpAddress Own)> Ways(NetworkParameters network, Peer peer) =>
         [.. from vtep in peer.Vteps from own in network.TunnelEndpoints ?? network.LocalVteps where own.IsV6 == vtep.IsV6 select (vtep, own)];
+
+    /// <summary>The one pair of VTEPs that the peer sends by, which is the first of its own <see cref="Ways"/>; none if there is no common family.</summary>
+    /// <remarks>
+    /// If Classifier matches tunnel addresses of both families, Open vSwitch puts both into the mask of each datapath flow. The kernel refuses these, and
+    /// every packet from the tunnel takes the slow path.
+    /// </remarks>
+    internal static IEnumerable<(IpAddress Vtep, IpAddress Own)> Inbound(NetworkParameters network, Peer peer) =>
+        Ways(network, peer).OrderBy(way => network.LocalVteps.IndexOf(way.Own)).Take(1);
 
     // Match the destination too. A pod behind a peer's masquerading may forge a packet to another address of this node, and it would come from the
     // peer's VTEP. No guard at its source knows all addresses of all nodes.
@@ -86,7 +94,7 @@ public static class PeerFlows
 public sealed record Peer
 {
     /// <summary>
-    /// Its VTEP addresses: packets are accepted from any, and sent to the first of a family this node has too.
+    /// Its VTEP addresses: packets are sent to the first of a family that this node has too.
     /// </summary>
     public required ImmutableArray<IpAddress> Vteps { get; init; }
 

@@ -74,7 +74,7 @@ public static class TransitFlows
             return [];
         return
         [
-            .. from way in ways
+            .. from way in PeerFlows.Inbound(network, peer)
                from source in there.SelectMany(t => t.Sources).Distinct().Order()
                select Flow(cookie, PipelineTable.Classifier, PassedOn,
                    Sent(PeerFlows.Outer(Match.Any.From(network.TunnelPort).TunId(network.Vni.Value), way.Vtep, way.Own), source),

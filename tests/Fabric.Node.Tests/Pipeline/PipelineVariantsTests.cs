@@ -63,6 +63,20 @@ public sealed class PipelineVariantsTests
             StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("172.30.0.1,fd00:30::1", "tun_src=172.30.0.2,")]
+    [InlineData("fd00:30::1,172.30.0.1", "tun_ipv6_src=fd00:30::2,")]
+    public void Between_dual_stack_nodes_only_the_family_that_the_peer_sends_by_is_matched(string own, string matched)
+    {
+        var network = PipelineExample.Network with { LocalVteps = [.. own.Split(',').Select(a => IpAddress.Parse(a))] };
+        var peer = PipelineExample.Peer with { Vteps = [IpAddress.Parse("172.30.0.2"), IpAddress.Parse("fd00:30::2")] };
+
+        var flows = PeerFlows.For(network, peer).Where(flow => flow.Table == (byte)PipelineTable.Classifier).ToList();
+
+        Assert.Equal(2, flows.Count);
+        Assert.All(flows, flow => Assert.Contains(matched, flow.ToString(), StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_peer_with_VTEPs_of_both_families_is_heard_from_the_common_one_and_guarded_in_both()
     {
