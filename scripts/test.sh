@@ -178,6 +178,7 @@ for name in "${names[@]}"; do
   if [ "$name" = "$kernel" ]; then parts=("$name" "${parts[@]}")
   # Longer than all others together, so both lanes take part in it, by the first letters of its classes.
   elif [ $# = 0 ] && [ "$name" = Fabric.EndToEnd ]; then parts+=("$name".{A-C,D-J,K-O,P-P,Q-Z})
+  elif [[ $name == Fabric.@(Browser|Cluster.Tests|Node.Tests) ]]; then timed=("$name" "${timed[@]}")
   elif touches_system "$name"; then timed+=("$name")
   else beside+=("$name"); fi
 done
