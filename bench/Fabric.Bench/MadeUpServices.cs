@@ -9,7 +9,7 @@ namespace Fabric.Bench;
 internal sealed class MadeUpServices(ApiState state, int count, int endpoints)
 {
     private const string Namespace = "default";
-    private const int Port = 8080;
+    public const int Port = 8080;
 
     private readonly ApiKind _services = state.Find("", "v1", "services")!;
     private readonly ApiKind _slices = state.Find("discovery.k8s.io", "v1", "endpointslices")!;

@@ -37,6 +37,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
     ("datapath", true, results => DatapathBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
+    ("counts", true, KernelCountsBenchmark.RunAsync),
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("mesh", true, MeshBenchmark.RunAsync),
     ("memory", true, MemoryBenchmark.RunAsync),
@@ -48,6 +49,8 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
 };
 if (words.Count == 0 || words.Any(w => w != "all" && !benchmarks.Any(b => b.Name == w)))
     return Usage();
+if (words.Contains("datapath"))
+    words.Add("counts");
 var results = new Results();
 foreach (var benchmark in benchmarks.Where(b => words.Contains(b.Name) || (words.Contains("all") && b.Name != "compare")))
 {

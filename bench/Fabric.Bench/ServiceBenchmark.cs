@@ -41,7 +41,7 @@ internal static class ServiceBenchmark
     }
 
     /// <summary>Runs an agent in a cluster with so many Services.</summary>
-    private static async Task<long> RunAsync(int count, Func<FabricNode, MadeUpServices, Task<long>> run)
+    internal static async Task<long> RunAsync(int count, Func<FabricNode, MadeUpServices, Task<long>> run, LabDatapath? datapath = null)
     {
         var state = ApiState.Start(TimeProvider.System, tracksOwners: false);
         // Its zone decides which endpoints are near, so the agent waits for it.
@@ -54,7 +54,7 @@ internal static class ServiceBenchmark
         {
             var kubeconfig = Path.Combine(folder.FullName, "kubeconfig");
             await File.WriteAllTextAsync(kubeconfig, Kubeconfig.Of(server, "any"));
-            using var node = new FabricNode(null, "--kubernetes", kubeconfig, "--services", "pods", "--network-policy", "off");
+            using var node = new FabricNode(datapath ?? LabDatapath.Userspace, null, "--kubernetes", kubeconfig, "--services", "pods", "--network-policy", "off");
             var port = new Uri(server.Url).Port;
             await using var way = new LabRelay(node.Node.Namespace, IPAddress.Loopback, port, port);
             return await run(node, services);
