@@ -5,7 +5,7 @@
 # outside the guest. Writes Fabric.Kernel.trx and Fabric.Kernel.time into the directory RESULTS.
 #
 #   quick   tests/Fabric.Kernel
-#   all     in the guest also the tests of other projects that are listed below
+#   all     also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
 #
 #   KERNEL_FILTER=EXPRESSION   runs the tests that this filter of dotnet test selects, instead of the tier's
 set -euo pipefail
@@ -23,7 +23,6 @@ matrix=(
   Fabric.EndToEnd.NetworkPolicyTests
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests
-  Fabric.Linux.Tests.RouteNetlinkTests.A_vlan_interface
 )
 
 assembly() { echo "$root/tests/$1/bin/Release/net10.0/$1.dll"; }
@@ -31,6 +30,12 @@ assembly() { echo "$root/tests/$1/bin/Release/net10.0/$1.dll"; }
 # In namespaces of its own: starts the API server, and beside it the tests or their guest.
 run_isolated() {
   local results=$1 tier=$2 projects=(Fabric.Kernel) filter='FullyQualifiedName~Fabric.Kernel.' launcher=() command project
+  if [ "$tier" = all ]; then
+    projects+=(Fabric.Linux.Tests)
+    filter+='|Tier=kernel'
+  else
+    filter+='&Tier!=all'
+  fi
   ip link set lo up
   mkdir -p /run/netns
   mount -t tmpfs fab-t /run/netns
@@ -41,7 +46,7 @@ run_isolated() {
     export GUEST_TAP=$tap GUEST_WRITABLE=$results
     launcher=("$root/scripts/guest.sh" "$self" --guest)
     if [ "$tier" = all ]; then
-      projects+=(Fabric.EndToEnd Fabric.Node.Tests Fabric.Linux.Tests)
+      projects+=(Fabric.EndToEnd Fabric.Node.Tests)
       filter+=$(printf '|FullyQualifiedName~%s' "${matrix[@]}")
       export GUEST_SECONDS=7200
     fi

@@ -48,9 +48,10 @@ public sealed partial class PodTrafficTests(KernelLab lab)
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
     public Task Full_size_packets_bulk_transfers_and_fragments_pass(bool v6) => lab.RunAsync(async () =>
     {
+        var mtu = Client.Added!.Json["interfaces"]![1]!["mtu"]!.GetValue<int>();
         foreach (var server in lab.Nodes.Select(lab.ServerOn))
         {
-            await LabWait.UntilAsync(() => Task.FromResult(Client.PingsWhole(server.Ip(v6), 1450)), "a packet of the pods' MTU passes", Expect.Deadline);
+            await LabWait.UntilAsync(() => Task.FromResult(Client.PingsWhole(server.Ip(v6), mtu)), "a packet of the pods' MTU passes", Expect.Deadline);
             await TransferAsync(server.Namespace, server.Ip(v6));
         }
         await TransferAsync(lab.Outside, Addresses.Outside(v6));

@@ -178,8 +178,7 @@ public sealed partial class KernelLab : EndToEndLab
             """);
     }
 
-    // Not BFD's flow, which ovs-vswitchd makes by itself: it handles those packets with or without it.
-    [GeneratedRegex(@"^.*failed to put\[\w+\] \((Invalid argument|Message too long|Operation not supported)\)(?!.*slow_path\(bfd\)).*$", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^.*failed to put\[\w+\] \((Invalid argument|Message too long|Operation not supported)\).*$", RegexOptions.Multiline)]
     private static partial Regex RefusedFlow();
 }
 
