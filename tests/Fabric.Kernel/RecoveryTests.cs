@@ -52,35 +52,44 @@ public sealed class RecoveryTests(KernelLab lab)
     [SkippableTheory]
     [InlineData("exit")]
     [InlineData("SIGKILL")]
-    public Task Established_connections_lose_no_packet_while_ovs_vswitchd_restarts(string end) => lab.RunAsync(async () =>
+    public Task Established_connections_keep_their_traffic_while_ovs_vswitchd_restarts(string end) => lab.RunAsync(async () =>
     {
-        var service = await lab.ServiceOfAsync(lab.ServerOn(lab.Second));
-        await ExpectTrafficAsync(Client, service);
-        var connections = new List<Connection>();
+        var connections = new List<(Connection Connection, bool IsTunneled)>();
         try
         {
-            foreach (var v6 in (bool[])[false, true])
+            foreach (var server in lab.Nodes.Select(lab.ServerOn))
             {
-                foreach (var server in lab.Nodes.Select(lab.ServerOn))
-                    connections.Add(await Connection.OpenAsync(Protocol.Udp, Client.Namespace, server.Namespace, server.Ip(v6)));
-                var endpoint = lab.ServerOn(lab.Second);
-                connections.Add(await Connection.OpenAsync(Protocol.Udp, Client.Namespace, endpoint.Namespace, endpoint.Ip(v6), service.ClusterIp(v6)));
+                var service = await lab.ServiceOfAsync(server);
+                foreach (var v6 in (bool[])[false, true])
+                {
+                    await Expect.AnswerAsync(KernelLab.ServerName(server.Node), Client.Namespace, service.ClusterIp(v6), Service.Port, Protocol.Udp);
+                    foreach (var via in (string?[])[null, service.ClusterIp(v6)])
+                        connections.Add((await Connection.OpenAsync(Protocol.Udp, Client.Namespace, server.Namespace, server.Ip(v6), via), server.Node != Node));
+                }
             }
             // The first packets of a connection have other conntrack states, and so other datapath flows, than the later ones.
-            foreach (var connection in Enumerable.Repeat(connections, 3).SelectMany(all => all))
+            foreach (var (connection, _) in Enumerable.Repeat(connections, 3).SelectMany(all => all))
                 await Expect.EchoAsync(connection, 100);
+            var tunnelDevice = TunnelDeviceIndex();
 
-            var restart = Task.Run(() => RestartSwitchAsync(end));
-            var losses = await Task.WhenAll(connections.Select(connection => LossesAsync(connection, restart)));
-            await restart;
+            var stop = Task.Run(() => StopSwitchAsync(end));
+            var whileDown = await Task.WhenAll(connections.Select(c => LossesAsync(c.Connection, stop)));
+            await stop;
+            var start = Task.Run(StartSwitchAsync);
+            var whileStarting = await Task.WhenAll(connections.Select(c => LossesAsync(c.Connection, start)));
+            await start;
 
-            Assert.True(losses.All(lost => lost.Count == 0), string.Join('\n', losses.SelectMany(lost => lost)));
+            Assert.True(whileDown.All(lost => lost.Count == 0), $"while it is down:\n{string.Join('\n', whileDown.SelectMany(lost => lost))}");
+            // A starting ovs-vswitchd deletes and recreates the kernel's tunnel device, which no agent can prevent.
+            var allowedInTunnel = TunnelDeviceIndex() == tunnelDevice ? 0 : 1;
+            foreach (var (connection, lost) in connections.Zip(whileStarting))
+                Assert.True(lost.Count <= (connection.IsTunneled ? allowedInTunnel : 0), $"while it starts:\n{string.Join('\n', lost)}");
         }
         finally
         {
-            connections.ForEach(connection => connection.Dispose());
+            connections.ForEach(c => c.Connection.Dispose());
         }
-        await ExpectTrafficAsync(Client, service);
+        await ExpectTrafficAsync(Client, await lab.ServiceOfAsync(lab.ServerOn(lab.Second)));
     });
 
     /// <summary>Exchanges datagrams until the task has ended, and once more.</summary>
@@ -98,29 +107,29 @@ public sealed class RecoveryTests(KernelLab lab)
         return losses;
     }
 
-    private async Task RestartSwitchAsync(string end)
+    private Task StopSwitchAsync(string end)
     {
         if (end == "exit")
             Node.Ovs.StopVswitchd();
         else
             Node.Ovs.KillVswitchd();
-        try
-        {
-            await Expect.EventuallyAsync("the agent sets flow-restore-wait", Settings, HasRestoreWait);
-        }
-        finally
-        {
-            Node.Ovs.StartVswitchd();
-        }
-        await Expect.EventuallyAsync("the agent clears flow-restore-wait", Settings, settings => !HasRestoreWait(settings));
-        // Only now does ovs-vswitchd compare the kernel's flows with its tables.
+        return ExpectRestoreWaitAsync(isSet: true);
+    }
+
+    private async Task StartSwitchAsync()
+    {
+        Node.Ovs.StartVswitchd();
+        await ExpectRestoreWaitAsync(isSet: false);
+        // Only once it handles upcalls again does ovs-vswitchd compare the kernel's flows with its tables.
         await Expect.AnswerAsync(KernelLab.ServerName(Node), Client.Namespace, lab.ServerOn(Node).Address, KernelLab.Port, Protocol.Tcp);
         Node.Ovs.Appctl("revalidator/wait");
-
-        string Settings() => Node.Ovs.Vsctl("get", "Open_vSwitch", ".", "other_config");
-
-        static bool HasRestoreWait(string settings) => settings.Contains("flow-restore-wait=\"true\"", StringComparison.Ordinal);
     }
+
+    private Task ExpectRestoreWaitAsync(bool isSet) => Expect.EventuallyAsync(
+        $"the agent {(isSet ? "sets" : "clears")} flow-restore-wait", () => Node.Ovs.Vsctl("get", "Open_vSwitch", ".", "other_config"),
+        settings => settings.Contains("flow-restore-wait=\"true\"", StringComparison.Ordinal) == isSet);
+
+    private string TunnelDeviceIndex() => Node.Namespace.Ip("-o", "link", "show", "vxlan_sys_4789").Split(':')[0];
 
     private async Task ExpectTrafficAsync(Pod client, Service service)
     {
