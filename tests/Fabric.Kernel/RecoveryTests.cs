@@ -64,7 +64,8 @@ public sealed class RecoveryTests(KernelLab lab)
                 {
                     await Expect.AnswerAsync(KernelLab.ServerName(server.Node), Client.Namespace, service.ClusterIp(v6), Service.Port, Protocol.Udp);
                     foreach (var via in (string?[])[null, service.ClusterIp(v6)])
-                        connections.Add((await Connection.OpenAsync(Protocol.Udp, Client.Namespace, server.Namespace, server.Ip(v6), via), server.Node != Node));
+                        connections.Add((await Connection.OpenAsync(Protocol.Udp, Client.Namespace, server.Namespace, server.Ip(v6), via),
+                            server.Node != Node));
                 }
             }
             // The first packets of a connection have other conntrack states, and so other datapath flows, than the later ones.
