@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
-using Fabric.Lab;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
