@@ -12,8 +12,8 @@ namespace Fabric.Ovs.Scratch;
 /// no device, sends no packet, and leaves the machine's own Open vSwitch alone.
 /// </summary>
 /// <remarks>
-/// Everything lies in one folder, which is also OVS_RUNDIR for ovs-ofctl and ovs-appctl. Disposing ends the daemons and deletes the folder,
-/// unless <see cref="Keep"/> was called. Not for use by several threads at once.
+/// Everything lies in one folder, which is also OVS_RUNDIR for ovs-ofctl and ovs-appctl. Disposing, or a normal exit of the process, ends the daemons
+/// and deletes the folder, unless <see cref="Keep"/> was called. Not for use by several threads at once.
 /// </remarks>
 public sealed class ScratchSwitch : IAsyncDisposable
 {
@@ -34,6 +34,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
     {
         Folder = folder;
         _time = time;
+        AppDomain.CurrentDomain.ProcessExit += OnProcessExit;
     }
 
     /// <summary>The folder of everything, and OVS_RUNDIR.</summary>
@@ -151,6 +152,25 @@ public sealed class ScratchSwitch : IAsyncDisposable
     {
         if (_database is not null) await _database.DisposeAsync().ConfigureAwait(false);
         _database = null;
+        RemoveUnlessKept();
+        AppDomain.CurrentDomain.ProcessExit -= OnProcessExit;
+    }
+
+    // The daemons are detached, and would outlive a program that exits while a background task still uses them.
+    private void OnProcessExit(object? sender, EventArgs e)
+    {
+        try
+        {
+            RemoveUnlessKept();
+        }
+        catch (IOException)
+        {
+            // That task is disposing this, or still writing to the folder. The daemons were killed first.
+        }
+    }
+
+    private void RemoveUnlessKept()
+    {
         // Everything in the folder is ours, because it was empty at the start. Stop may have deleted it already.
         if (!_kept && Directory.Exists(Folder)) Remove(Folder);
     }

@@ -44,9 +44,17 @@ public sealed class UiCommand : IDisposable
 
     public void Dispose()
     {
-        if (!_process.HasExited)
+        try
+        {
+            // After SIGKILL, a scratch Open vSwitch that it has just started would stay.
+            if (!_process.HasExited)
+                End();
+        }
+        finally
+        {
             _process.Kill();
-        _process.WaitForExit();
-        _process.Dispose();
+            _process.WaitForExit();
+            _process.Dispose();
+        }
     }
 }
