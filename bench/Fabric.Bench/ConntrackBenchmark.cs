@@ -61,7 +61,7 @@ internal static class ConntrackBenchmark
         for (var fill = 0; Entries - Count(fabric) is > 0 and var missing; fill++)
         {
             if (fill == MaxFills)
-                throw new InvalidOperationException($"{missing:n0} conntrack entries are still missing; is the table too small?");
+                throw new InvalidOperationException($"{missing:n0} conntrack entries are still missing; is net.netfilter.nf_conntrack_max too low?");
             Results.Progress($"adding {missing:n0} conntrack entries");
             using var socket = inside.Run(() => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
             for (var port = 1; port <= Math.Min(missing + 100, PortsPerSocket); port++)
