@@ -12,22 +12,31 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
 {
     private readonly HashSet<InterfaceName> _links = [];
     private readonly Dictionary<InterfaceName, string> _refused = [];
+
+    /// <summary>The Interface UUIDs of ports that were removed for a wrong OpenFlow number. Each link gets one more try.</summary>
+    private readonly Dictionary<InterfaceName, string> _misnumbered = [];
+
     private Task _adding = Task.CompletedTask;
 
     public void LinkAppeared(InterfaceName name)
     {
         _links.Add(name);
         _refused.Remove(name);
+        _misnumbered.Remove(name);
     }
 
     public void LinkVanished(InterfaceName name)
     {
         _links.Remove(name);
         _refused.Remove(name);
+        _misnumbered.Remove(name);
     }
 
     /// <summary>Why the port can't be added, or null.</summary>
     public string? RefusalOf(InterfaceName name) => _refused.GetValueOrDefault(name);
+
+    /// <summary>Whether this port is already the replacement of one that got a wrong OpenFlow number.</summary>
+    public bool IsReplacement(SwitchPort port) => _misnumbered.TryGetValue(port.Name, out var first) && first != port.InterfaceUuid;
 
     /// <summary>Tries refused ports again, because the port that had the name may be gone.</summary>
     public void RetryRefused() => _refused.Clear();
@@ -54,13 +63,21 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
         }
     }
 
-    /// <summary>Removes the ports that neither a state whose flows are on the bridge nor the newest one wants.</summary>
+    /// <summary>
+    /// Removes the ports that neither a state whose flows are on the bridge nor the newest one wants, and those with a wrong OpenFlow number,
+    /// which the next pass adds again.
+    /// </summary>
+    /// <remarks>On the kernel datapath, a new port gets the number of another one if that port's interface vanishes in the same moment.</remarks>
     public async Task RemoveAsync(NodeState state, CancellationToken cancellationToken)
     {
         // A port that this pass's state does not have may have been added beside the pass.
         var newest = wanted();
+        var misnumbered = ovs.Ports.Values.Where(p => IsMisnumbered(p, newest) && _links.Contains(p.Name) && !IsReplacement(p)).ToList();
+        foreach (var port in misnumbered)
+            _misnumbered[port.Name] = port.InterfaceUuid;
         var extra = ovs.Ports.Values
             .Where(p => p.Attachment is { } a && !IsWantedIn(state, a) && !IsWantedIn(newest, a))
+            .Concat(misnumbered)
             .Select(p => p.Name)
             .ToImmutableArray();
         if (extra.Length > 0)
@@ -86,6 +103,10 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
                 && !_refused.ContainsKey(p.Request.HostInterface))
             .Select(p => new WantedPort(p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod,
                 PortRecord.Of(p, state).Encode()))];
+
+    private static bool IsMisnumbered(SwitchPort port, NodeState state) =>
+        port is { Attachment: { } attachment, OfPort: { } given }
+        && state.Ports.TryGetValue(attachment, out var wanted) && wanted is { IsWanted: true, OfPort: { } requested } && given != requested;
 
     private static bool IsWantedIn(NodeState state, AttachmentId attachment) => state.Ports.TryGetValue(attachment, out var port) && port.IsWanted;
 }

@@ -67,10 +67,12 @@ public sealed class PortPlumber(
             await LeaveHostPortsAsync(port, until);
             enter("flows");
             await reconciler.WhenSilentAsync(call.Attachment, until);
-            // Remove port and interface at the same time: no packet passes them any more.
+            // The port goes first. The kernel datapath reuses the number of a deleted interface at once, and Open vSwitch would
+            // take a port that is added in that moment for this one.
             enter("port and interface");
             using var sandbox = sandboxes.Borrow(call.Attachment, port.Request!.Sandbox);
-            await Task.WhenAll(reconciler.WhenGoneAsync(call.Attachment, until), links.DetachAsync(port.Request, sandbox, until));
+            await reconciler.WhenGoneAsync(call.Attachment, until);
+            await links.DetachAsync(port.Request, sandbox, until);
             reconciler.LinkVanished(port.Request.HostInterface);
             // The host tracks no connections of virtual networks. Another pod may have the same address on the default network.
             if (port.Request.Virtual is null)

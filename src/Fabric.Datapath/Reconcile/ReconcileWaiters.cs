@@ -89,10 +89,10 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
             return waiter.Completion.TrySetException(new SwitchException($"open {there.Name}", error, isTransient: false));
         if (there.OfPort is not { } ofPort || !reconciler.Programmed.HasAny(Port.Id(waiter.Attachment)))
             return false;
-        return ofPort == port.OfPort
-            ? waiter.Completion.TrySetResult(there)
-            : waiter.Completion.TrySetException(new SwitchException($"open {there.Name}",
-                $"Open vSwitch gave it ofport {ofPort} instead of {port.OfPort}, which another port has", isTransient: false));
+        if (ofPort == port.OfPort)
+            return waiter.Completion.TrySetResult(there);
+        return reconciler.IsReplacement(there) && waiter.Completion.TrySetException(new SwitchException($"open {there.Name}",
+            $"Open vSwitch gave it ofport {ofPort} instead of {port.OfPort}, which another port has", isTransient: false));
     }
 
     private bool IsGone(Waiter waiter, PortState port)

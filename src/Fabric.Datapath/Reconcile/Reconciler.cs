@@ -125,6 +125,9 @@ public sealed partial class Reconciler
     /// <summary>Why the port can't be added, or null.</summary>
     internal string? RefusalOf(InterfaceName name) => _ports.RefusalOf(name);
 
+    /// <inheritdoc cref="PodPorts.IsReplacement"/>
+    internal bool IsReplacement(SwitchPort port) => _ports.IsReplacement(port);
+
     /// <summary>Why the attachment can't have its flows, or null.</summary>
     internal string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refusedFlows.Parts, _fold.State, _plan);
 

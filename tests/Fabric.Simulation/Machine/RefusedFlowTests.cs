@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -23,6 +22,7 @@ public sealed class RefusedFlowTests
         node.Attach(AttachmentId.Parse("pod2/eth0"));
         HostAudit.CheckForwards(node.Run, node.Machine, Other);
         node.Until(() => node.Reconciler.Refusals.IsEmpty, "the refusal ends with the attachment");
+        node.UntilUndone(Unlucky);
         node.Machine.Switch.Refuses = _ => false;
         node.Attach(Unlucky);
     });
@@ -82,39 +82,4 @@ public sealed class RefusedFlowTests
 
     private static void Run(Action<TestNode> test, [CallerMemberName] string name = "") =>
         Seeds.Run($"{nameof(RefusedFlowTests)}.{name}", 10, run => test(new TestNode(run)));
-
-    private sealed class TestNode
-    {
-        private readonly Runtime _runtime;
-
-        public TestNode(SimulationRun run)
-        {
-            Run = run;
-            Machine = new SimulatedMachine(run, new MachineSpec { PodCidrs = [Cidr.Parse("10.244.3.0/28")] });
-            _runtime = new Runtime(run, Machine);
-            Until(() => Machine.Agent.Core?.Readiness.Now().IsReady == true, "the node is ready");
-        }
-
-        public SimulationRun Run { get; }
-
-        public SimulatedMachine Machine { get; }
-
-        public Reconciler Reconciler => Machine.Agent.Core!.Reconciler;
-
-        /// <summary>Open vSwitch refuses the owner's flow of the table Forward.</summary>
-        public void Refuse(PersistenceId owner) => Machine.Switch.Refuses = flow =>
-            flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.CauseSet == CauseSet.Of(owner).Id;
-
-        public bool Add(AttachmentId attachment)
-        {
-            bool? isAdded = null;
-            _ = Run.Loop.Run(async () => isAdded = await _runtime.AddAsync(attachment));
-            Until(() => isAdded is not null, "ADD is answered");
-            return isAdded!.Value;
-        }
-
-        public void Attach(AttachmentId attachment) => Run.Check(Add(attachment), $"{attachment} is attached");
-
-        public void Until(Func<bool> condition, string what) => Run.Check(Run.Loop.RunUntil(condition, TimeSpan.FromMinutes(2)), what);
-    }
 }

@@ -107,6 +107,9 @@ internal sealed class SwitchState
         Tell(lost: true);
     }
 
+    /// <summary>So many of the next ports get another number than they request.</summary>
+    public int RequestsToIgnore { get; set; }
+
     public void Add(string name, AttachmentId? attachment, int request, bool isForeign = false, string record = "")
     {
         Rows[name] = new Row
@@ -255,7 +258,9 @@ internal sealed class SwitchState
     private int Number(int request)
     {
         var taken = Rows.Values.Select(r => r.OfPort).ToHashSet();
-        if (request > 0 && !taken.Contains(request))
+        if (RequestsToIgnore > 0)
+            RequestsToIgnore--;
+        else if (request > 0 && !taken.Contains(request))
             return request;
         // Fabric's own two were on the bridge first; a stranger on their numbers is for an operator to move.
         var free = 3;
