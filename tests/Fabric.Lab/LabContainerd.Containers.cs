@@ -14,7 +14,8 @@ public sealed partial class LabContainerd
     /// <param name="image">Its name, as a pod's specification has it.</param>
     public void Import(string archive, string image)
     {
-        Ctr("images", "import", "--snapshotter", "native", archive);
+        // Unpacking Fabric's image takes more than a command's default deadline on a busy machine.
+        LabCommand.Run("ctr", CtrArguments("images", "import", "--snapshotter", "native", archive), environment: null, deadline: TimeSpan.FromMinutes(5));
         AwaitImage(image);
     }
 
@@ -108,7 +109,9 @@ public sealed partial class LabContainerd
     private void AwaitImage(string image) => LabWait.Until(() => _images.ImageStatus(
         new ImageStatusRequest { Image = new ImageSpec { Image = image } }, deadline: Deadline).Image is not null, $"containerd's CRI knows {image}");
 
-    private string Ctr(params string[] arguments) => LabCommand.Run("ctr", ["--address", Socket, "--namespace", "k8s.io", .. arguments]);
+    private string Ctr(params string[] arguments) => LabCommand.Run("ctr", CtrArguments(arguments));
+
+    private string[] CtrArguments(params string[] arguments) => ["--address", Socket, "--namespace", "k8s.io", .. arguments];
 
     private static string LogOf(string uid, string container) => $"{uid}-{container}.log";
 }
