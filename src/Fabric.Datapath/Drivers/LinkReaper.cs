@@ -20,7 +20,8 @@ public sealed class LinkReaper
     public LinkReaper(RouteNetlink host, Action<string> failed) =>
         (_host, _failed, _rounds) = (host, failed, new BackgroundRounds(DeleteGroup));
 
-    public void RemoveLater(Link link)
+    /// <summary>Frees the link's name, and leaves the link to the next <see cref="Reap"/>.</summary>
+    public void Mark(Link link)
     {
         var gone = new LinkChange { Name = $"gone{link.Index}", Group = RemovalGroup };
         try
@@ -33,7 +34,6 @@ public sealed class LinkReaper
             _host.ChangeLink(link.Index, new LinkChange { Up = false });
             _host.ChangeLink(link.Index, gone);
         }
-        Reap();
     }
 
     /// <summary>Deletes the group in the background.</summary>

@@ -99,8 +99,8 @@ public sealed class LinuxKernel : IKernel, IDisposable
         RunAsync("detach", () =>
         {
             var alias = LinkAlias.Of(attachment);
-            if (sandbox is not null)
-                PodLink.Tombstone(NamespaceOf(sandbox), attachment.IfName.Value, alias);
+            var isMarked = false;
+            // The host's end goes first: after a crash, an attachment that still has it counts as intact.
             // A representor is the card's. Its function is returned by the attachment's own request.
             if (_host.FindLink(hostInterface.Value) is { } representor && representor.Alias == LinkAlias.OfRepresentor(attachment))
                 _host.ChangeLink(representor.Index, new LinkChange { Alias = "" });
@@ -108,11 +108,22 @@ public sealed class LinuxKernel : IKernel, IDisposable
             else if (_host.FindLink(hostInterface.Value) is { } link
                 && (link.Alias == alias || link is { Alias: "", Group: HostGroup }))
             {
-                if (sandbox is not null && link.Alias == alias)
-                    _reaper.RemoveLater(link);
+                isMarked = sandbox is not null && link.Alias == alias;
+                if (isMarked)
+                    _reaper.Mark(link);
                 else
-                    // The pod's end could not be renamed, so its name is free only once the pair is deleted.
+                    // The pod's end can't be renamed, so its name is free only once the pair is deleted.
                     _host.DeleteLink(link.Index);
+            }
+            try
+            {
+                if (sandbox is not null)
+                    PodLink.Tombstone(NamespaceOf(sandbox), attachment.IfName.Value, alias);
+            }
+            finally
+            {
+                if (isMarked)
+                    _reaper.Reap();
             }
             if (_guards)
                 _ingressDrop.Remove(hostInterface.Value);

@@ -76,6 +76,11 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         AttachmentId attachment, InterfaceName hostInterface, Sandbox? sandbox, CancellationToken cancellationToken)
     {
         await StepAsync("detach", machine.Faults.KernelFails);
+        // A host's end that is marked for removal is as good as deleted: after a crash, the next start deletes it.
+        if (_state.Links.TryGetValue(hostInterface.Value, out var link) && !link.IsForeign
+            && (link.Alias is null || link.Alias == attachment))
+            _state.Delete(link);
+        await StepAsync("rename the pod's end", machine.Faults.KernelFails);
         var podName = attachment.IfName.Value;
         if (sandbox is SimulatedSandbox { Namespace: var pod }
             && pod.Interfaces.TryGetValue(podName, out var inside) && inside is not null && inside.Alias == attachment)
@@ -85,11 +90,7 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
             inside.Addresses.Clear();
             inside.IsUp = false;
             inside.Seen = inside.Seen with { IsUp = false };
-            await StepAsync("doom", machine.Faults.KernelFails);
         }
-        if (_state.Links.TryGetValue(hostInterface.Value, out var link) && !link.IsForeign
-            && (link.Alias is null || link.Alias == attachment))
-            _state.Delete(link);
         await StepAsync("delete link", 0);
     }
 
