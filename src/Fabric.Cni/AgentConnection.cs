@@ -1,4 +1,5 @@
 using System.Text;
+using Fabric.Messages;
 using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;
@@ -9,7 +10,6 @@ internal sealed unsafe class AgentConnection : IDisposable
     /// <summary>sun_path holds 108 bytes with its NUL (unix(7)).</summary>
     public const int MaxPathBytes = 107;
 
-    private const int MaxPauseMs = 100;
     private readonly int _socket;
     private byte[] _payload = [];
 
@@ -37,7 +37,7 @@ internal sealed unsafe class AgentConnection : IDisposable
         var address = new byte[2 + MaxPathBytes + 1];
         address[0] = Libc.Unix;
         var length = Encoding.UTF8.GetBytes(path, address.AsSpan(2));
-        var pauseMs = 1;
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100));
         while (true)
         {
             var socket = Libc.Socket(Libc.Unix, Libc.Stream | Libc.CloseOnExec | Libc.NonBlocking, 0);
@@ -55,8 +55,7 @@ internal sealed unsafe class AgentConnection : IDisposable
             _ = Libc.Close(socket);
             if (deadline.Passed)
                 return null;
-            Descriptors.Rest(Math.Min(pauseMs, Math.Max(1, deadline.Milliseconds)));
-            pauseMs = Math.Min(pauseMs * 2, MaxPauseMs);
+            Descriptors.Rest(Math.Min((int)backoff.Next().TotalMilliseconds, Math.Max(1, deadline.Milliseconds)));
         }
     }
 

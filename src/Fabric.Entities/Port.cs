@@ -207,7 +207,7 @@ public sealed class Port : IEntity<PortState>
                     yield return effect;
                 break;
             case PortEvent.DetachDelayed:
-                yield return new Effect.StartTimer(RetryTimer, Backoff(state.Retries), new Command.Retry(state.Attempt));
+                yield return new Effect.StartTimer(RetryTimer, new Backoff(TimeSpan.FromSeconds(30)).Delay(state.Retries), new Command.Retry(state.Attempt));
                 break;
             case PortEvent.Detached:
                 yield return new Effect.CancelTimer(RetryTimer);
@@ -328,9 +328,6 @@ public sealed class Port : IEntity<PortState>
 
     // A pool's block may have changed since, but never its family.
     public static bool IsPoolOf(PersistenceId pool, IpAddress address) => pool.Key.EndsWith(address.IsV6 ? "-v6" : "-v4", StringComparison.Ordinal);
-
-    /// <summary>1, 2, 4 … 30 seconds.</summary>
-    private static TimeSpan Backoff(int retries) => TimeSpan.FromSeconds(Math.Min(30, 1 << Math.Min(retries - 1, 5)));
 }
 
 /// <summary>What entities want done to kernel and Open vSwitch.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Messages;
 
 namespace Fabric.Kubernetes;
 
@@ -28,14 +29,12 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(30);
-
     private static readonly TimeSpan AbsentPause = TimeSpan.FromMinutes(1);
 
+    private readonly Backoff _backoff = new(LeastPause, TimeSpan.FromSeconds(30));
     private string? _version;
     private string? _seen;
     private bool _isCacheBehind;
-    private TimeSpan _pause = LeastPause;
 
     /// <summary>
     /// Whether lists may come from the API server's cache. The first one may then be old, and the watch brings what it lacks. Other lists make etcd
@@ -172,7 +171,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     private void Heard(string? version)
     {
         _seen = _version = version ?? _version;
-        _pause = LeastPause;
+        _backoff.Reset();
         if (Fault is null)
             return;
         Fault = null;
@@ -190,10 +189,5 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         Changed.Raise();
     }
 
-    private async Task PauseAsync(CancellationToken cancellationToken)
-    {
-        var pause = _pause * (1 + (jitter?.Invoke() ?? 0));
-        _pause = _pause * 2 < MostPause ? _pause * 2 : MostPause;
-        await Task.Delay(pause, time, cancellationToken);
-    }
+    private Task PauseAsync(CancellationToken cancellationToken) => Task.Delay(_backoff.Next() * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
 }

@@ -35,8 +35,8 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
     /// <summary>Adapts what is there already, before Fabric's own bridge is made or looked at.</summary>
     public Func<OpenVSwitchDatabase, CancellationToken, Task> TakeOver { get; init; } = (_, _) => Task.CompletedTask;
 
-    /// <summary>Receives the packets that flows send to the controller, on any thread. Set it before the first connection; null: there are none.</summary>
-    public Action<PacketIn>? PacketReceived { get; set; }
+    /// <summary>Raised on any thread for each packet-in. Subscribe before the first connection, and select your packets by table or cookie.</summary>
+    public event Action<PacketIn>? PacketReceived;
 
     public Action? Changed { get; set; }
 

@@ -18,8 +18,6 @@ namespace Fabric.Datapath.Reconcile;
 /// </remarks>
 public sealed partial class Reconciler
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
-
     private readonly ISwitch _switch;
     private readonly NodeFold _fold;
     private readonly FlowPlan _plan;
@@ -174,7 +172,7 @@ public sealed partial class Reconciler
         await using var stopping = cancellationToken.Register(static self => ((Reconciler)self!)._stopping = true, this);
         _running = cancellationToken;
         _patience.Lost();
-        var pause = TimeSpan.FromMilliseconds(50);
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(5));
         while (true)
         {
             try
@@ -182,7 +180,7 @@ public sealed partial class Reconciler
                 if (_fold.State.Bridge.Configured is { } bridge)
                 {
                     await PassAsync(bridge, cancellationToken);
-                    pause = TimeSpan.FromMilliseconds(50);
+                    backoff.Reset();
                 }
                 await _wake.WaitAsync(cancellationToken);
             }
@@ -191,8 +189,7 @@ public sealed partial class Reconciler
                 _observer.PassFailed(e.Operation, e.Message);
                 Fault = $"{e.Operation}: {e.Message}";
                 Lost(e.Message);
-                await Task.Delay(pause, _time, cancellationToken);
-                pause = pause * 2 > LongestPause ? LongestPause : pause * 2;
+                await Task.Delay(backoff.Next(), _time, cancellationToken);
             }
         }
     }

@@ -80,7 +80,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
     /// <summary>Asks for pods that the watch does not bring, until they are known. A container may have no Pod.</summary>
     private async Task AskAsync(Action changed, CancellationToken cancellationToken)
     {
-        var pause = new RetryPause(MostPause);
+        var backoff = new Backoff(MostPause);
         while (true)
         {
             var (seen, synced) = (_needs.Count, known.Synced.Count);
@@ -100,11 +100,11 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
             {
                 foreach (var pod in unknown)
                     _asked[pod] = await AskAsync(pod, cancellationToken);
-                wait = pause.AfterSuccess();
+                wait = backoff.Reset();
             }
             catch (KubernetesException)
             {
-                wait = pause.AfterFailure();
+                wait = backoff.Next();
             }
             changed();
             await Task.Delay(wait, time, cancellationToken);

@@ -32,7 +32,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
 
     // By the holder's uid: the newest change that needs no more words.
     private readonly Dictionary<string, DateTimeOffset> _said = new(StringComparer.Ordinal);
-    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _trouble;
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -40,7 +40,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         while (true)
         {
             var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
             _trouble = e.Message;
             return false;
         }
-        (_trouble, _) = (null, _pause.AfterSuccess());
+        (_trouble, _) = (null, _backoff.Reset());
         return true;
     }
 }

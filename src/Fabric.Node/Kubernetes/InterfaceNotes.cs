@@ -20,7 +20,7 @@ public sealed class InterfaceNotes(IKubernetesApi api, IKnownPods pods, Func<Nod
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _fault;
 
     /// <summary>Keeps the notes until cancelled.</summary>
@@ -28,7 +28,7 @@ public sealed class InterfaceNotes(IKubernetesApi api, IKnownPods pods, Func<Nod
     {
         while (true)
         {
-            await Task.Delay(await TryWriteAsync(cancellationToken) ? LookEvery : _pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(await TryWriteAsync(cancellationToken) ? LookEvery : _backoff.Next(), time, cancellationToken);
         }
     }
 
@@ -60,7 +60,7 @@ public sealed class InterfaceNotes(IKubernetesApi api, IKnownPods pods, Func<Nod
             }
         }
         _fault = null;
-        _pause.AfterSuccess();
+        _backoff.Reset();
         return true;
     }
 

@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 
@@ -28,7 +29,7 @@ public sealed class NodeNetworkReporter(
     private readonly Informer<NodeNetworkObject, NodeNetworkObject> _stored = new(api, NodeNetworkObject.Resource,
         new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log.Warn, jitter);
 
-    private readonly RetryPause _pause = new(TimeSpan.FromSeconds(30));
+    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
     private NodeNetworkStatus? _written;
     private string? _answered;
     private string? _trouble;
@@ -60,7 +61,7 @@ public sealed class NodeNetworkReporter(
             }
             else
             {
-                await Task.Delay(_pause.AfterFailure(), time, cancellationToken);
+                await Task.Delay(_backoff.Next(), time, cancellationToken);
             }
         }
     }
@@ -70,7 +71,7 @@ public sealed class NodeNetworkReporter(
         try
         {
             await WriteAsync(status, cancellationToken);
-            _pause.AfterSuccess();
+            _backoff.Reset();
             (_written, _trouble) = (status, null);
             return true;
         }

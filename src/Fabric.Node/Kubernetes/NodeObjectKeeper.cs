@@ -23,7 +23,7 @@ public sealed class NodeObjectKeeper(
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    private readonly RetryPause _pause = new(TimeSpan.FromSeconds(30));
+    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
 
     /// <summary>Takes the condition off a Node object, when Fabric is removed from a machine. Another network's stays.</summary>
     /// <returns>Whether it was there.</returns>
@@ -51,9 +51,9 @@ public sealed class NodeObjectKeeper(
             if (own.Current is { } current && readiness().IsReady && ChangesFor(current) is { Count: > 0 } changes)
             {
                 if (await TryAsync(changes, cancellationToken))
-                    await Task.Delay(_pause.AfterSuccess(), time, cancellationToken);
+                    await Task.Delay(_backoff.Reset(), time, cancellationToken); // Two writers that disagree must not write without end.
                 else
-                    await Task.Delay(_pause.AfterFailure(), time, cancellationToken);
+                    await Task.Delay(_backoff.Next(), time, cancellationToken);
             }
             else if (readiness().IsReady)
             {

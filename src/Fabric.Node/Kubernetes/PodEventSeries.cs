@@ -18,11 +18,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     /// <summary>The API's limit for a note.</summary>
     private const int MostCharacters = 1024;
 
-    private static readonly TimeSpan ShortestInterval = TimeSpan.FromSeconds(30);
-
-    private static readonly TimeSpan LongestInterval = TimeSpan.FromMinutes(10);
-
-    private TimeSpan _interval = ShortestInterval;
+    private readonly Backoff _interval = new(TimeSpan.FromSeconds(30), TimeSpan.FromMinutes(10));
 
     public PodRef Pod => pod;
 
@@ -70,8 +66,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     {
         Exists = true;
         Written = count;
-        NotBefore = now + _interval;
-        _interval = _interval * 2 < LongestInterval ? _interval * 2 : LongestInterval;
+        NotBefore = now + _interval.Next();
     }
 
     public EventObject ToObject(NodeName node) => new(

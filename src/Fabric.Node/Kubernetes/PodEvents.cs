@@ -36,7 +36,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     private readonly OrderedDictionary<(PodRef Pod, string Reason), PodEventSeries> _series = [];
     private readonly PodEventWriter _writer = new(api, node, time);
     private readonly AsyncSignal _wake = new();
-    private readonly RetryPause _pause = new(LongestBackoff);
+    private readonly Backoff _backoff = new(LongestBackoff);
     private volatile bool _wantsSuccess;
     private TimeSpan _notBefore;
     private string? _fault;
@@ -116,7 +116,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         try
         {
             await _writer.WriteAsync(series, cancellationToken);
-            _pause.AfterSuccess();
+            _backoff.Reset();
             _fault = null;
         }
         catch (KubernetesException e)
@@ -131,7 +131,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
                 metrics?.PodEventDropped();
                 return;
             }
-            _notBefore = Now() + _pause.AfterFailure(e.RetryAfter);
+            _notBefore = Now() + _backoff.Next(e.RetryAfter);
         }
     }
 

@@ -20,13 +20,13 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly HashSet<FlowRefusal> _written = [];
-    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _failure;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
-            await Task.Delay(await TryWriteAsync(cancellationToken) ? Interval : _pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(await TryWriteAsync(cancellationToken) ? Interval : _backoff.Next(), time, cancellationToken);
     }
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
@@ -49,7 +49,7 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
                 return false;
             }
             _written.Add(refusal);
-            (_failure, _) = (null, _pause.AfterSuccess());
+            (_failure, _) = (null, _backoff.Reset());
         }
         return true;
     }

@@ -48,7 +48,7 @@ internal static class PoliciesFeature
             {
                 PodAt = s.GetService<AgentRemoting>() is { } remoting ? new RemotePods(remoting, s.GetRequiredService<NodeFold>()).AtAsync : null,
             };
-            s.GetRequiredService<OvsSwitch>().PacketReceived = drops.Take;
+            s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Take;
             return drops;
         });
 }

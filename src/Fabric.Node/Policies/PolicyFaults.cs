@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;
@@ -20,7 +19,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
 
     private readonly SortedDictionary<PolicyRef, PolicyNote> _policies = [];
     private readonly Dictionary<PolicyRef, (string Uid, long Generation)> _said = [];
-    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _trouble;
 
     /// <summary>What is wrong now, in the policies' order.</summary>
@@ -46,7 +45,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
         while (true)
         {
             var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
         }
     }
 
@@ -61,7 +60,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
                 if (policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
                     await WriteConditionAsync(policy, note, cancellationToken);
                 _said[policy] = (note.Uid, note.Generation);
-                (_trouble, _) = (null, _pause.AfterSuccess());
+                (_trouble, _) = (null, _backoff.Reset());
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
             {

@@ -129,7 +129,7 @@ public sealed partial class PolicyFollower
     /// </summary>
     private async Task AskForUnknownAsync(CancellationToken cancellationToken)
     {
-        var pause = new RetryPause(TimeSpan.FromSeconds(5));
+        var backoff = new Backoff(TimeSpan.FromSeconds(5));
         while (true)
         {
             var seen = _known.Synced.Count;
@@ -144,11 +144,11 @@ public sealed partial class PolicyFollower
             {
                 foreach (var pod in _own.Unknown.ToList())
                     _own.Learn(pod, await AskAsync(pod, cancellationToken));
-                wait = pause.AfterSuccess();
+                wait = backoff.Reset();
             }
             catch (KubernetesException)
             {
-                wait = pause.AfterFailure();
+                wait = backoff.Next();
             }
             _wake.Set();
             await Task.Delay(wait, _time, cancellationToken);

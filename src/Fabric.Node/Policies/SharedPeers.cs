@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
 using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;
@@ -210,7 +209,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
 
     private async Task AskAsync(CancellationToken cancellationToken)
     {
-        var pause = new RetryPause(TimeSpan.FromSeconds(10));
+        var backoff = new Backoff(TimeSpan.FromSeconds(10));
         while (others is not null)
         {
             if (_wanted.IsEmpty || isSingleton())
@@ -236,7 +235,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
             _isTold = false;
             _steps.Raise();
             _wake.Set();
-            await Task.Delay(question.IsCancellationRequested ? SettleFor : isAnswered ? pause.AfterSuccess() : pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(question.IsCancellationRequested ? SettleFor : isAnswered ? backoff.Reset() : backoff.Next(), time, cancellationToken);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Services;
 
 namespace Fabric.Node.Services;
@@ -19,7 +18,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, string> _said = new(StringComparer.Ordinal);
-    private readonly RetryPause _pause = new(TimeSpan.FromMinutes(1));
+    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _trouble;
 
     /// <summary>Says what is wrong until cancelled.</summary>
@@ -28,7 +27,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
         while (true)
         {
             var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _pause.AfterFailure(), time, cancellationToken);
+            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
         }
     }
 
@@ -62,7 +61,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
                 return false;
             }
             _said[service] = text;
-            (_trouble, _) = (null, _pause.AfterSuccess());
+            (_trouble, _) = (null, _backoff.Reset());
         }
         return true;
     }

@@ -15,15 +15,12 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     /// <summary>Another load balancer may serve a Service that names none, and needs a moment for it.</summary>
     private static readonly TimeSpan PendingFor = TimeSpan.FromSeconds(5);
 
-    /// <summary>After a failure; doubled up to <see cref="MaxRetryAfter"/>.</summary>
-    private static readonly TimeSpan MinRetryAfter = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);
 
     // All by uid.
     private readonly Dictionary<string, Attempt> _attempts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Trouble> _troubles = new(StringComparer.Ordinal);
-    private TimeSpan _retryAfter = MinRetryAfter;
+    private readonly Backoff _backoff = new(MaxRetryAfter);
     private string? _fault;
 
     /// <summary>What was last written to an object, or was declined.</summary>
@@ -66,13 +63,12 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
                         api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", cancellationToken));
                 next = Sooner(next, await SayAsync(claim, answer.Trouble, cancellationToken));
             }
-            _retryAfter = MinRetryAfter;
+            _backoff.Reset();
         }
         catch (KubernetesException e) when (e.IsTransient)
         {
             // The other objects would only wait for the same deadline.
-            (fault, next) = (e.Message, e.RetryAfter ?? _retryAfter);
-            _retryAfter = Sooner(_retryAfter * 2, MaxRetryAfter)!.Value;
+            (fault, next) = (e.Message, e.RetryAfter ?? _backoff.Next());
         }
         if (fault is not null && fault != _fault)
             report($"address pools and Services can't be told what became of them: {fault}");

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 
 namespace Fabric.Cluster.Kubernetes;
 
@@ -13,7 +14,6 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     /// <summary>The shortest time between writes of only the number of nodes, which changes with each node's first and last pod.</summary>
     private static readonly TimeSpan MinorEvery = TimeSpan.FromSeconds(10);
 
-    /// <summary>After a failure; doubled up to <see cref="MaxRetryAfter"/>.</summary>
     private static readonly TimeSpan MinRetryAfter = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);
@@ -23,7 +23,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     // By uid.
     private readonly Dictionary<string, Written> _written = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Declined> _declined = new(StringComparer.Ordinal);
-    private TimeSpan _retryAfter = MinRetryAfter;
+    private readonly Backoff _backoff = new(MinRetryAfter, MaxRetryAfter);
     private string? _trouble;
 
     /// <summary>An object as a write left it, before the watch brings it.</summary>
@@ -65,7 +65,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
             catch (KubernetesException e) when (e.IsTransient)
             {
                 // The other objects would only wait for the same deadline.
-                (trouble, next, IsInTrouble) = (Trouble(stored, e), e.RetryAfter ?? _retryAfter, true);
+                (trouble, next, IsInTrouble) = (Trouble(stored, e), e.RetryAfter ?? _backoff.Next(), true);
                 break;
             }
             catch (KubernetesException e)
@@ -76,7 +76,8 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
                 next = Sooner(next, MaxRetryAfter);
             }
         }
-        _retryAfter = IsInTrouble ? Sooner(_retryAfter * 2, MaxRetryAfter)!.Value : MinRetryAfter;
+        if (!IsInTrouble)
+            _backoff.Reset();
         if (trouble is not null && trouble != _trouble)
             report(trouble);
         _trouble = trouble;

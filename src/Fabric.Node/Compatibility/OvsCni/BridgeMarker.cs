@@ -3,7 +3,6 @@ using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.OvsCni;
@@ -28,7 +27,7 @@ public sealed class BridgeMarker(
     private static readonly TimeSpan Peace = TimeSpan.FromMinutes(5);
 
     private readonly AsyncSignal _wake = new();
-    private readonly RetryPause _pause = new(LongestWait);
+    private readonly Backoff _backoff = new(LongestWait);
     private readonly HashSet<string> _unnameable = new(StringComparer.Ordinal);
     private ImmutableSortedSet<string>? _markedFor;
     private (NodeObject Before, NodeObject After)? _written;
@@ -82,10 +81,7 @@ public sealed class BridgeMarker(
         var now = Now();
         var due = _notBefore;
         if (IsRepair() && now - _lastRepair < Peace && _repairs >= PromptRepairs)
-        {
-            var pause = TimeSpan.FromSeconds(1 << Math.Min(_repairs - PromptRepairs, 6));
-            due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + (pause < LongestWait ? pause : LongestWait)).Ticks));
-        }
+            due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + _backoff.Delay(_repairs - PromptRepairs + 1)).Ticks));
         return due > now ? due - now : null;
     }
 
@@ -107,7 +103,7 @@ public sealed class BridgeMarker(
                 NodeObject.Resource, null, node.Value, BridgeCapacity.PatchOf(difference), "status", cancellationToken);
             _written = (seen, after);
             _markedFor = names;
-            _pause.AfterSuccess();
+            _backoff.Reset();
             _fault = null;
             log.Info($"resources of node {node}: {string.Join(", ", difference.Select(d => $"{d.Key} {(d.Value is { } v ? $"= {v}" : "removed")}"))}");
         }
@@ -116,7 +112,7 @@ public sealed class BridgeMarker(
             if (_fault != e.Message)
                 log.Warn($"the bridges could not be written to the resources of node {node}, it is tried again: {e.Message}");
             _fault = e.Message;
-            _notBefore = Now() + _pause.AfterFailure(e.RetryAfter);
+            _notBefore = Now() + _backoff.Next(e.RetryAfter);
         }
     }
 
