@@ -117,6 +117,8 @@ public sealed partial class OvsSwitch
             await CheckDatapathAsync(bridge, cancellationToken);
             HasMeters = await HasMetersAsync(connection, cancellationToken);
             await MonitorFlowsAsync(connection, cancellationToken);
+            // Services on the userspace datapath, and the guard of the overlay port, match the port of a first fragment.
+            await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
             if (PacketReceived is { } received)
                 await connection.ReceivePacketsAsync(received, cancellationToken);
         }

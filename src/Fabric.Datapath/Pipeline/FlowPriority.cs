@@ -35,19 +35,23 @@ internal static class FlowPriority
 
     internal static class Conntrack
     {
+        internal const ushort OwnFragment = 310;
         internal const ushort OwnAnswer = 300;
+        internal const ushort Reorder = 260;
         internal const ushort LookUp = 250;
         internal const ushort Found = 240;
         internal const ushort SourceRange = 210;
         internal const ushort Frontend = 200;
-        internal const ushort UnknownPort = 160;
         internal const ushort OwnAddress = 150;
+        internal const ushort FirstFragment = 145;
+        internal const ushort UnknownPort = 140;
         internal const ushort Track = 100;
     }
 
     internal static class NodePort
     {
         internal const ushort Frontend = 200;
+        internal const ushort FirstFragment = 145;
         internal const ushort Track = 100;
     }
 
@@ -90,6 +94,7 @@ internal static class FlowPriority
     internal static class EndpointConntrack
     {
         internal const ushort OwnAnswer = 300;
+        internal const ushort OwnFragment = 210;
         internal const ushort Itself = 200;
         internal const ushort HostToOwnPod = 190;
         internal const ushort ErrorToPeer = 185;

@@ -48,6 +48,9 @@ public static class HostServiceFlows
             Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnAnswer, Match.Any.OfSource(PacketSource.Gateway).OfNetwork(network).To(client),
                 FlowAction.Load(RegisterLayout.HostAnswer, 1), Masquerade(NatAction.Existing));
             Add(PipelineTable.NodePort, FlowPriority.NodePort.Track, family, ServiceGroups.Track);
+            if (network.IsUserspace)
+                flows.Add(UserspaceFragmentFlows.NotToService(PipelineTable.NodePort, FlowPriority.NodePort.FirstFragment, cookie, v6));
+            flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.IdentityOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
             Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.RefusedToHost, host.Reg(RegisterLayout.Refused, 1), From(client));
             AddEndpoints(v6, host, client);
             var answer = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(RegisterLayout.HostAnswer, 1);

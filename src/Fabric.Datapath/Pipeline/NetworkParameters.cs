@@ -39,6 +39,9 @@ public sealed record NetworkParameters
     /// <summary>Whether packets to peers name the own VTEP. Routing chooses it otherwise, and may choose another of the machine's addresses.</summary>
     public bool SetsTunnelSource { get; init; }
 
+    /// <summary>Whether the bridge uses the userspace datapath, whose conntrack yields fragments rather than the reassembled datagram.</summary>
+    public bool IsUserspace { get; init; }
+
     /// <summary>The host's port; null for a network without a path to the host.</summary>
     public GatewayEndpoint? Gateway { get; init; }
 

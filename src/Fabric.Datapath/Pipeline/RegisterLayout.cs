@@ -48,6 +48,9 @@ public static class RegisterLayout
     /// <summary>reg0[12]: the packet has been through <see cref="SourcePortFlows"/>.</summary>
     public static Subfield PortChecked { get; } = OxmField.Registers[0][12, 12];
 
+    /// <summary>reg0[13]: a fragment that is not to a Service has been through <see cref="UserspaceFragmentFlows"/>.</summary>
+    public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
+
     /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[1].All;
 

@@ -101,12 +101,22 @@ public static class ServiceFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
         var cookie = new Cookie(FlowKind.Pod, pod.CauseSet);
-        return pod.Addresses.Select(address => Flow(cookie, PipelineTable.EndpointConntrack,
-            FlowPriority.EndpointConntrack.Itself, Match.Any.From(pod.Port).From(address).To(address),
+        return pod.Addresses.SelectMany(For);
+
+        IEnumerable<Flow> For(IpAddress address)
+        {
+            var (own, itself) = (Match.Any.From(pod.Port).From(address), s_itself[address.IsV6 ? 1 : 0]);
+            return
             [
-                FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, s_itself[address.IsV6 ? 1 : 0].ToNet()),
-                .. PodFlows.Deliver(network, pod), FlowAction.ToInPort,
-            ])).Concat(pod.Addresses.Select(address => SourcePortFlows.ForPod(pod, address, cookie)));
+                Flow(cookie, PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.Itself, own.To(address),
+                [
+                    FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, itself.ToNet()),
+                    .. PodFlows.Deliver(network, pod), FlowAction.ToInPort,
+                ]),
+                SourcePortFlows.Change(own, address, cookie),
+                .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, itself, cookie) : [],
+            ];
+        }
     }
 
     /// <summary>
@@ -152,7 +162,7 @@ public static class ServiceFlows
             var learn = Learn(frontend, cookie);
             flows.AddRange(ServiceGroups.Number([.. frontend.EndpointsBy(policy)]).Select(e => Flow(
                 cookie, PipelineTable.EndpointDnat, FlowPriority.Service.Choose,
-                Family(frontend.IsV6).NwProto(frontend.Protocol).Reg(RegisterLayout.ServiceGroup, group).Reg(RegisterLayout.KeptEndpoint, e.Number),
+                Family(frontend.IsV6).Reg(RegisterLayout.ServiceGroup, group).Reg(RegisterLayout.KeptEndpoint, e.Number),
                 learn, ServiceGroups.To(e.Endpoint))));
         }
         return flows.ToImmutable();
@@ -161,7 +171,7 @@ public static class ServiceFlows
     /// <summary>Refuses connections to the ports of a ClusterIP that no frontend has.</summary>
     internal static Flow ForOtherPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
         new Cookie(FlowKind.Service, causeSet), PipelineTable.Conntrack, FlowPriority.Conntrack.UnknownPort,
-        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp).IpFrag(IpFragment.No), FlowAction.Load(RegisterLayout.Refused, 1), ServiceGroups.Track);
+        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(RegisterLayout.Refused, 1), ServiceGroups.Track);
 
     /// <summary>Begins the way of a packet that is to a Service.</summary>
     internal static ActionList Enter(ServiceFrontend frontend, TrafficPolicy policy) =>

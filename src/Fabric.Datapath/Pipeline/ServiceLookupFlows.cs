@@ -9,10 +9,7 @@ namespace Fabric.Datapath.Pipeline;
 /// Finds the connection to a Service for packets that no frontend's address and port match: fragments, ICMP errors, and TCP after its Service was deleted.
 /// They are looked up in the Services' zone without translation, and then pass the table Conntrack again.
 /// </summary>
-/// <remarks>
-/// The kernel datapath continues with the reassembled datagram, which a frontend matches. The userspace datapath continues with the fragments, and the later
-/// ones have no port, not even in their connection's tuple. So there, only fragments of a known connection reach an endpoint.
-/// </remarks>
+/// <remarks>The kernel datapath continues with the reassembled datagram. The userspace datapath needs <see cref="UserspaceFragmentFlows"/>.</remarks>
 internal static class ServiceLookupFlows
 {
     // Destination unreachable, time exceeded, parameter problem; for IPv6 also packet too big.
@@ -25,7 +22,10 @@ internal static class ServiceLookupFlows
         ActionList lookUp =
             [FlowAction.Load(RegisterLayout.LookedUp, 1), FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)PipelineTable.Conntrack)];
 
-        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, first.IpFrag(IpFragment.Yes), [.. lookUp]);
+        var fragments = network.IsUserspace ? UserspaceFragmentFlows.For(first, cookie, v6)
+            : [Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, first.IpFrag(IpFragment.Yes), [.. lookUp])];
+        foreach (var flow in fragments)
+            yield return flow;
         foreach (var error in v6 ? s_errorsV6.Select(first.Icmp6().IcmpV6Type) : s_errors.Select(first.Icmp().IcmpType))
             yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, error, [.. lookUp]);
         yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.LookUp,

@@ -277,6 +277,7 @@ public sealed class FlowPlan
         LocalVteps = bridge.Vteps,
         TunnelEndpoints = TunnelPortShape.EndpointsOf(bridge),
         SetsTunnelSource = bridge.SetsTunnelSource,
+        IsUserspace = !DatapathTypes.IsKernel(bridge.DatapathType),
         Gateway = new GatewayEndpoint
         {
             Port = bridge.GatewayOfPort, Mac = bridge.GatewayMac, PodCidrs = bridge.PodCidrs,

@@ -27,12 +27,12 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    /// <summary>Asks for whole packets. A connection to a management socket gets none before.</summary>
-    internal static void SetConfig(WireWriter w, uint xid)
+    /// <param name="sendsPackets">Asks for whole packets. A connection to a management socket gets none before.</param>
+    internal static void SetConfig(WireWriter w, uint xid, FragmentHandling fragments, bool sendsPackets)
     {
         var start = Begin(w, MessageType.SetConfig, xid);
-        w.U16(0);
-        w.U16(ushort.MaxValue);
+        w.U16((ushort)fragments);
+        w.U16(sendsPackets ? ushort.MaxValue : (ushort)0);
         End(w, start);
     }
 

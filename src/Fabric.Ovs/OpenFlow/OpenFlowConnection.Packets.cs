@@ -1,9 +1,10 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Packets that flows send to the controller.</summary>
+/// <summary>Packets that flows send to the controller, and what flows see of fragments.</summary>
 public sealed partial class OpenFlowConnection
 {
     private volatile Action<PacketIn>? _packetReceived;
+    private volatile FragmentHandling _fragments;
 
     /// <summary>
     /// Calls <paramref name="received"/> with each packet that a flow outputs to <see cref="OfPort.Controller"/>: from the task's completion until the
@@ -18,6 +19,17 @@ public sealed partial class OpenFlowConnection
     {
         ArgumentNullException.ThrowIfNull(received);
         _packetReceived = received;
-        return WithBarrierAsync("receive packets", MessageWriter.SetConfig, cancellationToken);
+        return ConfigureAsync("receive packets", cancellationToken);
     }
+
+    /// <summary>Holds for the whole bridge, until ovs-vswitchd restarts or another connection sets it, also by <see cref="ReceivePacketsAsync"/>.</summary>
+    public Task SetFragmentHandlingAsync(FragmentHandling handling, CancellationToken cancellationToken = default)
+    {
+        _fragments = handling;
+        return ConfigureAsync("set the handling of fragments", cancellationToken);
+    }
+
+    // One message carries both settings.
+    private Task ConfigureAsync(string operation, CancellationToken cancellationToken) =>
+        WithBarrierAsync(operation, (w, xid) => MessageWriter.SetConfig(w, xid, _fragments, _packetReceived is not null), cancellationToken);
 }

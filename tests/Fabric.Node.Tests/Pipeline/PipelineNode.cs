@@ -27,6 +27,7 @@ internal sealed class PipelineNode : IDisposable
         Parameters = PipelineExample.Network with
         {
             LocalVteps = [IpAddress.From(_node.Address)],
+            IsUserspace = _node.Ovs.Datapath != LabDatapath.Kernel,
             Gateway = new GatewayEndpoint
             {
                 Port = new(2),
@@ -58,6 +59,7 @@ internal sealed class PipelineNode : IDisposable
     internal async Task ChangeAsync(IEnumerable<Flow> removed, IEnumerable<Flow> added)
     {
         await using var connection = await ConnectAsync();
+        await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch);
         await connection.ApplyBundleAsync(
             [.. removed.Select(flow => FlowMod.DeleteStrict(flow.Key)), .. added.Select(FlowMod.Add)]);
     }

@@ -50,19 +50,40 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
                 (lab.Node1.Namespace, ClusterIp(v6), 80), (lab.Outside, Node(v6), NodePort),
             })
             {
-                // The limits of the userspace datapath, as docs/datapaths.md has them.
-                if (lab.Node1.Ovs.Datapath != LabDatapath.Kernel)
-                {
-                    if (client == pod.Namespace && !v6)
-                        continue;
-                    Assert.NotNull(await LabTraffic.AskDatagramAsync(client, address, port, sourcePort));
-                }
-                // The first datagram may only teach the sender the path's MTU.
-                var answer = await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000)
-                    ?? await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000);
-                sourcePort++;
+                var answer = await AskInFragmentsAsync(client, address, port, sourcePort++);
                 Assert.Equal((client.Name, address, name), (client.Name, address, answer?[..2]));
             }
+        }
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Fragmented_datagrams_are_told_apart_by_their_port(bool v6)
+    {
+        NeedsLab();
+        foreach (var (at, address, port, name) in new[]
+        {
+            (lab.Pod1B.Namespace, lab.Pod1B.Address(v6), 7065, "1B"), (lab.Pod2A.Namespace, lab.Pod2A.Address(v6), 7065, "2A"),
+            (lab.Pod2A.Namespace, lab.Pod2A.Address(v6), 7066, "2a"), (lab.Node1.Namespace, Node(v6), 7065, "N1"),
+        })
+        {
+            _made.Push(LabTraffic.ServeDatagrams(at, IPAddress.Parse(address), port, name));
+        }
+        await _services.ServeAsync(Frontend(v6, 7065, lab.Pod2A, lab.Pod1B) with { Protocol = PolicyPort.Udp, Port = 1812 },
+            Frontend(v6, 7066, lab.Pod2A) with { Id = 2, Protocol = PolicyPort.Udp, Port = 1813, NodePort = NodePort + 1 });
+
+        var sourcePort = 23_000;
+        foreach (var (client, address, port, names) in new[]
+        {
+            (lab.Pod1A.Namespace, ClusterIp(v6), 1812, "1B 2A"), (lab.Pod1A.Namespace, ClusterIp(v6), 1813, "2a"),
+            (lab.Outside, Node(v6), NodePort, "1B 2A"), (lab.Outside, Node(v6), NodePort + 1, "2a"),
+            (lab.Pod1A.Namespace, lab.Pod1B.Address(v6), 7065, "1B"), (lab.Pod1A.Namespace, lab.Pod2A.Address(v6), 7065, "2A"),
+            (lab.Pod1A.Namespace, Node(v6), 7065, "N1"),
+        })
+        {
+            var answer = await AskInFragmentsAsync(client, address, port, sourcePort++);
+            Assert.True(names.Split(' ').Contains(answer?[..2]), $"{client.Name} to {address} port {port}: '{answer}'");
         }
     }
 
@@ -114,13 +135,18 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
     }
 
     [SkippableTheory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public async Task Connections_from_one_port_to_a_Service_and_to_its_endpoint_both_work(bool v6, bool directFirst)
+    [InlineData(false, false, false)]
+    [InlineData(false, true, false)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, false)]
+    [InlineData(false, false, true)]
+    [InlineData(false, true, true)]
+    [InlineData(true, false, true)]
+    [InlineData(true, true, true)]
+    public async Task Connections_from_one_port_to_a_Service_and_to_its_endpoint_both_work(bool v6, bool directFirst, bool fromNode)
     {
         NeedsLab();
+        var (client, source) = fromNode ? (lab.Node1.Namespace, lab.Node1.Identity(v6).ToString()) : (lab.Pod1A.Namespace, lab.Pod1A.Address(v6));
         var sourcePort = directFirst ? 41_000 : 42_000;
         foreach (var pod in new[] { lab.Pod1B, lab.Pod2A })
         {
@@ -129,12 +155,12 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
             (string Address, int Port)[] targets =
                 directFirst ? [(pod.Address(v6), 7063), (ClusterIp(v6), 80)] : [(ClusterIp(v6), 80), (pod.Address(v6), 7063)];
             sourcePort++;
-            var first = await ConnectAsync(lab.Pod1A.Namespace, targets[0].Address, targets[0].Port, listener, sourcePort);
-            var second = await ConnectAsync(lab.Pod1A.Namespace, targets[1].Address, targets[1].Port, listener, sourcePort);
+            var first = await ConnectAsync(client, targets[0].Address, targets[0].Port, listener, sourcePort);
+            var second = await ConnectAsync(client, targets[1].Address, targets[1].Port, listener, sourcePort);
 
             foreach (var connection in new[] { first, second, first, second })
                 await EchoAsync(connection);
-            Assert.Equal(new IPEndPoint(IPAddress.Parse(lab.Pod1A.Address(v6)), sourcePort), first.Server.RemoteEndPoint);
+            Assert.Equal(new IPEndPoint(IPAddress.Parse(source), sourcePort), first.Server.RemoteEndPoint);
             await CloseAsync(first);
             await EchoAsync(second);
             await CloseAsync(second);
@@ -163,6 +189,11 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
             await CloseAsync(connection);
         }
     }
+
+    // The first datagram may only teach the sender the path's MTU.
+    private static async Task<string?> AskInFragmentsAsync(LabNamespace client, string address, int port, int sourcePort) =>
+        await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000)
+        ?? await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000);
 
     private Socket Listen(PipelinePod pod, bool v6, int port)
     {

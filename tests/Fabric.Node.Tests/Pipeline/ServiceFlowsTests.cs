@@ -30,8 +30,6 @@ public sealed class ServiceFlowsTests
     [Fact]
     public void The_document_shows_exactly_these_flows_and_groups()
     {
-        var documented = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
-            .SkipWhile(l => l != "```services").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
         var web = new ServiceFrontend(5, "shop", "web", "", PolicyPort.Tcp, 80, [new(IpAddress.Parse("10.96.0.5"))], 0,
             [new(IpAddress.Parse("10.244.1.11"), 8080), new(IpAddress.Parse("10.244.2.5"), 8080)]);
         var kept = web with { Id = 6, Addresses = [new(IpAddress.Parse("10.96.0.6"))], AffinitySeconds = 10_800, Endpoints = web.Endpoints[1..] };
@@ -43,14 +41,12 @@ public sealed class ServiceFlowsTests
         ];
         var groups = new[] { web, kept, web with { Id = 7, Endpoints = [] } }.SelectMany(ServiceGroups.For);
         string[] made = [.. flows.OrderBy(f => f.Table).Select(f => f.ToString()), .. groups.Select(g => g.ToString())];
-        Assert.Equal(string.Join('\n', made), string.Join('\n', documented));
+        Assert.Equal(string.Join('\n', made), Documented("services"));
     }
 
     [Fact]
     public void The_document_shows_exactly_the_flows_for_the_host_and_clients_outside()
     {
-        var documented = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
-            .SkipWhile(l => l != "```host-services").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
         var web = new ServiceFrontend(5, "shop", "web", "", PolicyPort.Tcp, 80,
             [new(IpAddress.Parse("10.96.0.5")), new(IpAddress.Parse("192.0.2.5"), ServiceAddressKind.LoadBalancer)], 30080, [])
         {
@@ -61,7 +57,17 @@ public sealed class ServiceFlowsTests
             .. HostServiceFlows.For(PipelineExample.Network, [IpAddress.Parse("172.30.0.1")], 5).Where(IsIpv4),
             .. HostServiceFlows.For(PipelineExample.Network, web, ImmutableHashSet<IpAddress>.Empty, 5),
         ];
-        Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), string.Join('\n', documented));
+        Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), Documented("host-services"));
+    }
+
+    [Fact]
+    public void The_document_shows_exactly_the_flows_that_only_the_userspace_datapath_has()
+    {
+        Assert.Equal(
+            string.Join('\n', Flows(PipelineExample.Network with { IsUserspace = true }).Except(Flows(PipelineExample.Network))), Documented("userspace"));
+
+        static IEnumerable<string> Flows(NetworkParameters network) => ServiceFlows.For(network, 5).Concat(HostServiceFlows.For(network, [], 5))
+            .Concat(ServiceFlows.ForPod(network, PipelineExample.Pod)).Where(IsIpv4).OrderBy(f => f.Table).Select(f => f.ToString());
     }
 
     [Fact]
@@ -224,6 +230,9 @@ public sealed class ServiceFlowsTests
                 .Select(end => end.StartsWith("refused", StringComparison.Ordinal) ? "refused" : end).ToArray();
         }
     }
+
+    private static string Documented(string block) => string.Join('\n', File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
+        .SkipWhile(l => l != "```" + block).Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#')));
 
     private static bool IsIpv4(Flow flow) => flow.Match.Find(OxmField.EthType)?.Value != 0x86dd;
 

@@ -1,0 +1,53 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Datapath.Pipeline;
+
+/// <summary>Lets a fragmented datagram begin a connection to a Service on the userspace datapath, where only its first fragment has a port to match.</summary>
+/// <remarks>
+/// There, conntrack queues fragments until the datagram is complete, and all of them continue with the actions and registers of the one that came last. So
+/// these flows make the first fragment come last. Two lookups each yield all fragments. The later fragments of the first lookup are queued in the Services'
+/// zone, and the first fragment of the second lookup completes them. A queue belongs to one recirculation, so both lookups must have equal table and registers.
+/// </remarks>
+internal static class UserspaceFragmentFlows
+{
+    /// <param name="lookUp">Packets of pods and the host that have not been looked up yet.</param>
+    public static IEnumerable<Flow> For(Match lookUp, Cookie cookie, bool v6)
+    {
+        const PipelineTable table = PipelineTable.Conntrack;
+        yield return Flow(cookie, table, FlowPriority.Conntrack.LookUp, lookUp.IpFrag(IpFragment.Yes),
+            FlowAction.Load(RegisterLayout.LookedUp, 1), Reassemble(ConntrackLayout.MasqueradeZone), Reassemble(ConntrackLayout.ServiceZone));
+        var (first, later) = (Pending(v6).IpFrag(IpFragment.First), Pending(v6).IpFrag(IpFragment.Later));
+        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, later.CtZone(ConntrackLayout.MasqueradeZone),
+            FlowAction.Ct(zone: ConntrackLayout.ServiceZone));
+        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, first.CtZone(ConntrackLayout.MasqueradeZone));
+        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, later.CtZone(ConntrackLayout.ServiceZone));
+        yield return NotToService(table, FlowPriority.Conntrack.FirstFragment, cookie, v6);
+    }
+
+    /// <summary>A first fragment that no frontend has matched must release the queued ones too.</summary>
+    public static Flow NotToService(PipelineTable table, ushort priority, Cookie cookie, bool v6) => Flow(cookie, table, priority,
+        Pending(v6).IpFrag(IpFragment.First), FlowAction.Load(RegisterLayout.Reordered, 1), Reassemble(ConntrackLayout.ServiceZone));
+
+    /// <summary>
+    /// IPv4 fragments between a pod and itself. Setting an address would damage the later ones, whose payload the userspace datapath takes for a UDP header
+    /// with a checksum. Conntrack changes the address instead, and either direction may create its entry.
+    /// </summary>
+    /// <param name="itself">The source under which the pod sees itself.</param>
+    public static IEnumerable<Flow> ForHairpin(NetworkParameters network, PodEndpoint pod, IpAddress address, IpAddress itself, Cookie cookie)
+    {
+        var sent = Match.Any.From(pod.Port).From(address).IpFrag(IpFragment.Yes);
+        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.OwnFragment, sent.To(itself),
+            Commit(NatAction.Dst(address.ToNet())), ServiceFlows.Translate(PipelineTable.EndpointConntrack));
+        yield return Flow(cookie, PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.OwnFragment, sent.To(address),
+            [Commit(NatAction.Src(itself.ToNet())), .. PodFlows.Deliver(network, pod), FlowAction.ToInPort]);
+
+        static FlowAction Commit(NatAction nat) => FlowAction.Ct(commit: true, zone: ConntrackLayout.MasqueradeZone, nat: nat);
+    }
+
+    private static Match Pending(bool v6) => Family(v6).Reg(RegisterLayout.LookedUp, 1).Reg(RegisterLayout.Reordered, 0);
+
+    private static FlowAction Reassemble(ushort zone) => FlowAction.Ct(zone: zone, table: (byte)PipelineTable.Conntrack);
+}
