@@ -35,19 +35,29 @@ public sealed class ServiceEventFixtureTests
         AreRead = true,
     };
 
-    [Fact]
-    public void A_fixture_decodes_to_its_event_and_encodes_to_the_same_json()
+    private static readonly Dictionary<string, ServicesChanged> s_samples = new(StringComparer.Ordinal)
     {
-        var stored = File.ReadAllText(Path.Combine(Folder(), "services-changed-1.json"));
+        ["services-changed-1"] = Sample,
+        ["services-changed-1.remote"] = new("EndpointSlice shop/dns-7kq4z changed",
+            [Sample.Frontends[1] with { InternalPolicy = TrafficPolicy.Local, HasOnlyRemoteEndpoints = true }], [], []),
+    };
+
+    public static TheoryData<string> Names => [.. Directory.GetFiles(Folder(), "*.json").Select(f => Path.GetFileNameWithoutExtension(f))];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_fixture_decodes_to_its_event_and_encodes_to_the_same_json(string name)
+    {
+        var stored = File.ReadAllText(Path.Combine(Folder(), name + ".json"));
         Assert.True(ServiceEvents.Catalog.TryDecode("services-changed/1", Encoding.UTF8.GetBytes(stored), out var decoded));
-        Assert.Equal(Sample.Frontends.AsEnumerable(), ((ServicesChanged)decoded).Frontends);
-        foreach (var e in (IEvent[])[decoded, Sample])
+        Assert.Equal(s_samples[name].Frontends.AsEnumerable(), ((ServicesChanged)decoded).Frontends);
+        foreach (var e in (IEvent[])[decoded, s_samples[name]])
             Assert.True(JsonNode.DeepEquals(JsonNode.Parse(stored), JsonNode.Parse(ServiceEvents.Catalog.Encode(e))), $"{e}");
     }
 
     [Fact]
     public void Every_manifest_has_a_fixture() =>
-        Assert.Equal(ServiceEvents.Catalog.Manifests, Directory.GetFiles(Folder(), "*.json").Select(f => Path.GetFileNameWithoutExtension(f).Replace("-1", "/1")));
+        Assert.All(ServiceEvents.Catalog.Manifests, manifest => Assert.True(File.Exists(Path.Combine(Folder(), manifest.Replace('/', '-') + ".json"))));
 
     private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "Fixtures", "Services");
 }
