@@ -112,10 +112,14 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
     {
         NeedsLab();
         var outside = v6 ? "fd00:30::254" : PipelineLab.OutsideAddress;
-        foreach (var pod in new[] { lab.Pod1B, lab.Pod2A })
+        foreach (var (at, address) in new[]
         {
-            var listener = Listen(pod, v6, 7062);
-            await _services.ServeAsync(Frontend(v6, 7062, pod));
+            (lab.Pod1B.Namespace, lab.Pod1B.Address(v6)), (lab.Pod2A.Namespace, lab.Pod2A.Address(v6)),
+            (lab.Node2.Namespace, v6 ? "fd00:30::2" : lab.Node2.Address),
+        })
+        {
+            var listener = Listen(at, address, 7062);
+            await _services.ServeAsync(Frontend(v6, 7062) with { Endpoints = [new ServiceEndpoint(IpAddress.Parse(address), 7062)] });
             var (client, server) = await ConnectAsync(lab.Outside, Node(v6), NodePort, listener);
             lab.Node1.Namespace.Ip("route", "add", outside, "dev", DeviceTo(outside), "mtu", "lock", "1300");
             try
@@ -127,8 +131,8 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
                 lab.Node1.Namespace.Ip("route", "del", outside);
             }
             var seen = ((IPEndPoint)server.RemoteEndPoint!).Address.ToString();
-            Assert.Contains("mtu 1300", pod.Namespace.Ip("route", "get", seen), StringComparison.Ordinal);
-            pod.Namespace.Ip(v6 ? "-6" : "-4", "route", "flush", "cache");
+            Assert.Contains("mtu 1300", at.Ip("route", "get", seen), StringComparison.Ordinal);
+            at.Ip(v6 ? "-6" : "-4", "route", "flush", "cache");
         }
 
         string DeviceTo(string address) => lab.Node1.Namespace.Ip("route", "get", address).Split(' ').SkipWhile(word => word != "dev").ElementAt(1);
@@ -150,7 +154,7 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
         var sourcePort = directFirst ? 41_000 : 42_000;
         foreach (var pod in new[] { lab.Pod1B, lab.Pod2A })
         {
-            var listener = Listen(pod, v6, 7063);
+            var listener = Listen(pod.Namespace, pod.Address(v6), 7063);
             await _services.ServeAsync(Frontend(v6, 7063, pod));
             (string Address, int Port)[] targets =
                 directFirst ? [(pod.Address(v6), 7063), (ClusterIp(v6), 80)] : [(ClusterIp(v6), 80), (pod.Address(v6), 7063)];
@@ -173,7 +177,7 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
     public async Task Established_connections_outlive_their_Service(bool v6)
     {
         NeedsLab();
-        var listener = Listen(lab.Pod2A, v6, 7064);
+        var listener = Listen(lab.Pod2A.Namespace, lab.Pod2A.Address(v6), 7064);
         await _services.ServeAsync(Frontend(v6, 7064, lab.Pod2A));
         (Socket, Socket)[] connections =
         [
@@ -195,10 +199,10 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
         await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000)
         ?? await LabTraffic.AskDatagramAsync(client, address, port, sourcePort, bytes: 3000);
 
-    private Socket Listen(PipelinePod pod, bool v6, int port)
+    private Socket Listen(LabNamespace at, string address, int port)
     {
-        var listener = Open(pod.Namespace, pod.Address(v6));
-        listener.Bind(new IPEndPoint(IPAddress.Parse(pod.Address(v6)), port));
+        var listener = Open(at, address);
+        listener.Bind(new IPEndPoint(IPAddress.Parse(address), port));
         listener.Listen();
         return listener;
     }
