@@ -1,7 +1,9 @@
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.Node.Cluster;
 using Fabric.Simulation;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Bench;
 
@@ -86,7 +88,8 @@ internal static class AddressesBenchmark
             HoldsAddresses = true, RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = StreamRules.Default,
             SnapshotEvery = HostOptions.DefaultSnapshotEvery,
         };
-        var cluster = new SimulatedCluster(run, Nodes, 0, shape, (_, _) => objects);
+        var cluster = new SimulatedCluster(run, Nodes, 0, shape, (_, services, _) =>
+            services.AddSingleton<IKubernetesPart>(objects).AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => objects));
         new AgentContacts(run, cluster).Begin();
         // Giving the addresses is measured above, and hurries here.
         cluster.Store.Faults = new StoreFaults { SlowestWay = TimeSpan.FromMilliseconds(0.2) };

@@ -12,7 +12,7 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
 {
     private static readonly AddressRange Pool = AddressRange.Parse("198.18.0.0-198.19.255.255");
 
-    private readonly Dictionary<string, ClaimSighting> _services = Enumerable.Range(0, services).Select(Service).ToDictionary(s => s.Ref.Uid);
+    private readonly Dictionary<string, AddressClaim> _services = Enumerable.Range(0, services).Select(Service).ToDictionary(s => s.Ref.Uid);
     private int _nodes;
 
     /// <summary>How many Services have an address in their status.</summary>
@@ -33,8 +33,8 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
         Changed.Raise();
     }
 
-    AddressSightings? IAddressObjects.Look() => new(
-        [new PoolSighting(new ObjectRef("AddressPool", "", "public", "pool", "1"), 1, default, [Pool])], [.. _services.Values]);
+    AddressObservation? IAddressObjects.Look() => new(
+        [new PoolObservation(new ObjectRef("AddressPool", "", "public", "pool", "1"), 1, default, [Pool])], [.. _services.Values]);
 
     public void Answer(AddressAnswers answers)
     {
@@ -54,32 +54,22 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
 
     public INodeObjects FollowNodes() => new Unchanging();
 
-    public INetworkObjects FollowNetworks() => new Unchanging();
-
-    public IAddressObjects FollowAddresses() => this;
-
-    private static ClaimSighting Service(int number)
+    private static AddressClaim Service(int number)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"web-{number:00000}");
-        return new ClaimSighting(new ObjectRef("Service", "shop", name, $"uid-{name}", "1"), [false], [], ["public"]);
+        return new AddressClaim(new ObjectRef("Service", "shop", name, $"uid-{name}", "1"), [false], [], ["public"]);
     }
 
-    /// <summary>Node and Network objects: nobody has read them.</summary>
-    private sealed class Unchanging : INodeObjects, INetworkObjects
+    /// <summary>Node objects: nobody has read them.</summary>
+    private sealed class Unchanging : INodeObjects
     {
         public ChangeSignal Changed { get; } = new();
 
-        ImmutableSortedDictionary<NodeName, NodeSighting>? INodeObjects.Look() => null;
-
-        ImmutableArray<NetworkSighting>? INetworkObjects.Look() => null;
+        ImmutableSortedDictionary<NodeName, NodeObservation>? INodeObjects.Look() => null;
 
         public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) => Task.FromResult<bool?>(null);
 
         public void Report(ImmutableSortedDictionary<NodeName, AbsentAgent> absent)
-        {
-        }
-
-        public void Answer(ImmutableSortedDictionary<string, NetworkAnswer> answers)
         {
         }
 

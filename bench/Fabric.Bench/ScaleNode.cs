@@ -50,8 +50,8 @@ internal sealed class ScaleNode<TStore>(Func<Func<Task>, Task> run, TStore store
         var lease = new NodeLease(store, identity, Settings.LeaseDuration, time, static _ => { });
         var record = await lease.AcquireAsync(CancellationToken.None);
         _singletons = new SingletonHost(
-            store, Settings, new SingletonLeaseRecord(_name, record.Uid, record.Incarnation), () => Actors, time, static _ => { })
-        { AddressObjects = AddressObjects };
+            store, Settings, new SingletonLeaseRecord(_name, record.Uid, record.Incarnation), () => Actors, time, static _ => { },
+            [term => new VirtualNetworkController(term, null), term => new AddressController(term, AddressObjects?.Invoke())]);
         var following = !follows
             ? Task.CompletedTask
             : Task.WhenAll(

@@ -13,7 +13,6 @@ namespace Fabric.Cluster;
 [JsonSerializable(typeof(VirtualNetworks.State), TypeInfoPropertyName = "VirtualNetworksState")]
 [JsonSerializable(typeof(ClusterAddresses.State), TypeInfoPropertyName = "ClusterAddressesState")]
 [JsonSerializable(typeof(AddressPlaces.State), TypeInfoPropertyName = "AddressPlacesState")]
-[JsonSerializable(typeof(Egresses.State), TypeInfoPropertyName = "EgressesState")]
 [JsonSerializable(typeof(KnownPlaces))]
 [JsonSerializable(typeof(FollowedState<Membership.State>), TypeInfoPropertyName = "FollowedMembership")]
 [JsonSerializable(typeof(FollowedState<ClusterAddresses.State>), TypeInfoPropertyName = "FollowedAddresses")]

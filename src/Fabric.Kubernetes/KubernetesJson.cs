@@ -17,7 +17,6 @@ namespace Fabric.Kubernetes;
 [JsonSerializable(typeof(NodeNetworkObject))]
 [JsonSerializable(typeof(NetworkObject))]
 [JsonSerializable(typeof(AddressPoolObject))]
-[JsonSerializable(typeof(EgressAddressObject))]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(Deletion))]
 [JsonSerializable(typeof(WatchLine))]

@@ -1,3 +1,4 @@
+using Fabric.Cluster.Egress;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 

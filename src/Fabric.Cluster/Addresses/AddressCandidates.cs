@@ -7,17 +7,17 @@ namespace Fabric.Cluster;
 /// <remarks>An instance serves one round.</remarks>
 /// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
 /// <param name="objects">Null outside Kubernetes.</param>
-internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.State places, ImmutableSortedDictionary<NodeName, string?> members,
-    ImmutableSortedDictionary<NodeName, NodeSighting>? objects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
+internal sealed class AddressCandidates(AddressObservation seen, AddressPlaces.State places, ImmutableSortedDictionary<NodeName, string?> members,
+    ImmutableSortedDictionary<NodeName, NodeObservation>? objects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
 {
-    public const string Excluded = $"its Node object has the label {NodeSighting.LeftOutLabel}";
+    public const string Excluded = $"its Node object has the label {NodeObservation.LeftOutLabel}";
 
     /// <summary>Each address stores its candidates, so that any agent can move it at a failure. In a large cluster a sample is enough for that.</summary>
     private const int MaxStored = 16;
 
     private const int MaxNamed = 3;
 
-    private readonly Dictionary<string, ClaimSighting> _claims = seen.Claims.ToDictionary(c => c.Ref.Uid, StringComparer.Ordinal);
+    private readonly Dictionary<string, AddressClaim> _claims = seen.Claims.ToDictionary(c => c.Ref.Uid, StringComparer.Ordinal);
     private readonly Dictionary<(string? Pool, Cidr? Subnet, bool IsForService), Eligible> _eligible = [];
 
     /// <param name="Nodes">In the order of their names.</param>
@@ -25,14 +25,15 @@ internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.Sta
     /// <param name="IsAll">Whether no member that may announce addresses at all is refused.</param>
     private sealed record Eligible(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Refused, bool IsAll);
 
-    public static bool IsEgress(ClusterAddresses.Use use) => use.Holder.Kind == Fabric.Kubernetes.EgressAddressObject.Resource.Kind;
+    public static bool IsLoadBalancerIp(ImmutableArray<ClusterAddresses.Use> uses) =>
+        uses.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
 
     /// <returns>The only nodes that may announce the address, or null for all.</returns>
     public (ImmutableArray<NodeName>? Among, AddressPlaces.Details Details) For(IpAddress address, ImmutableArray<ClusterAddresses.Use> uses)
     {
         var pool = seen.Pools.Where(p => p.Ref.Name == uses[0].Pool).Concat(seen.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
-        var claims = uses.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<ClaimSighting>().ToList();
-        var eligible = EligibleFor(pool, interfaces.SubnetOf(address), !uses.Any(IsEgress));
+        var claims = uses.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
+        var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(uses));
         var local = WithEndpoints(claims, address.IsV6);
         var before = places.Places.GetValueOrDefault(address);
         var among = eligible.IsAll && !eligible.Nodes.IsEmpty ? local
@@ -43,7 +44,7 @@ internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.Sta
     }
 
     /// <summary>An agent of an earlier release would not update the ports when it runs the singletons, and new ones would stay closed.</summary>
-    private AddressBinding? BindingOf(PoolSighting? pool, List<ClaimSighting> claims)
+    private AddressBinding? BindingOf(PoolObservation? pool, List<AddressClaim> claims)
     {
         var binding = new AddressBinding(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null,
             interfaces.HasEarlierAgent ? null : [.. claims.SelectMany(c => c.Ports).Distinct().Order(StringComparer.Ordinal)]);
@@ -51,7 +52,7 @@ internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.Sta
     }
 
     /// <summary>The nodes with endpoints of the Services with the policy Local. A Service that would leave no node to the others does not count.</summary>
-    private static ImmutableArray<NodeName>? WithEndpoints(List<ClaimSighting> claims, bool isV6)
+    private static ImmutableArray<NodeName>? WithEndpoints(List<AddressClaim> claims, bool isV6)
     {
         ImmutableArray<NodeName>? common = null;
         foreach (var nodes in claims.Where(c => c.Places is not null).Select(c => c.Places!.Of(isV6)))
@@ -62,7 +63,7 @@ internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.Sta
         return common is { IsEmpty: true } && claims.Any(c => c.Places is null) ? null : common;
     }
 
-    private Eligible EligibleFor(PoolSighting? pool, Cidr? subnet, bool isForService)
+    private Eligible EligibleFor(PoolObservation? pool, Cidr? subnet, bool isForService)
     {
         var key = (pool?.Ref.Name, subnet, isForService);
         if (_eligible.TryGetValue(key, out var known))
@@ -72,7 +73,7 @@ internal sealed class AddressCandidates(AddressSightings seen, AddressPlaces.Sta
         return _eligible[key] = new Eligible([.. members.Keys.Where(n => !refused.ContainsKey(n))], refused, refused.Keys.All(n => members[n] is not null));
     }
 
-    private string? WhyNot(NodeName node, PoolSighting? pool, Cidr? subnet, bool isForService)
+    private string? WhyNot(NodeName node, PoolObservation? pool, Cidr? subnet, bool isForService)
     {
         var (found, nics) = (objects?.GetValueOrDefault(node), interfaces.Of(node));
         if (pool?.NodeSelector?.Matches(found?.Labels) == false)

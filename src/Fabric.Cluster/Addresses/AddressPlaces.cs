@@ -29,6 +29,8 @@ public sealed partial class AddressPlaces : IEntity<AddressPlaces.State>
     /// </summary>
     public static TimeSpan MovedWithin { get; } = TimeSpan.FromSeconds(5);
 
+    public static ClusterStream<State> Stream { get; } = new(new AddressPlaces(), IsShared: true, ClusterAddresses.FirstEventLevel);
+
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
     public abstract record Command : ICommand

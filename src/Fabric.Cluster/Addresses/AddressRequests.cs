@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace Fabric.Cluster;
 
-/// <summary>Orders and completes the requests of all Services and EgressAddresses, so that none takes an address that another one depends on.</summary>
+/// <summary>Orders and completes the requests of all claims, so that none takes an address that another one depends on.</summary>
 internal static class AddressRequests
 {
     /// <returns>First the requests for an address that clients already use, then those for a specific address, then those for any.</returns>
-    public static ImmutableArray<(ClaimSighting Claim, ClusterAddresses.Command.Give Give)> Of(
-        ImmutableArray<ClaimSighting> claims, Func<ClaimSighting, ClaimVerdict> verdictOn)
+    public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.Give Give)> Of(
+        ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> verdictOn)
     {
         var published = claims.SelectMany(c => c.Shown.Select(a => (Address: a, c.Holder))).DistinctBy(p => p.Address)
             .ToImmutableDictionary(p => p.Address, p => p.Holder);
@@ -22,7 +22,7 @@ internal static class AddressRequests
         ];
 
         // One node announces an address. With the policy Local that node must have a pod of each Service, which only equal selectors guarantee.
-        ImmutableDictionary<string, bool> IncompatibleWith(ClaimSighting claim)
+        ImmutableDictionary<string, bool> IncompatibleWith(AddressClaim claim)
         {
             if (claim.Sharing is not { Key: var key })
                 return ImmutableDictionary<string, bool>.Empty;
@@ -33,5 +33,5 @@ internal static class AddressRequests
         }
     }
 
-    private static string BackendsOf(ClaimSighting claim) => claim.Backends ?? claim.Ref.Uid;
+    private static string BackendsOf(AddressClaim claim) => claim.Backends ?? claim.Ref.Uid;
 }

@@ -3,12 +3,12 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Decides what a Service or an EgressAddress is to have, and what its status should say.</summary>
+/// <summary>Decides what a Service or another claim is to have, and what its status should say.</summary>
 /// <remarks>
 /// The status tells whose a Service is that names no load balancer. If it has an address that is neither the Service's own nor of a pool for it, another
 /// load balancer has written it, and Fabric leaves the Service alone.
 /// </remarks>
-internal sealed class ClaimVerdict(ClaimSighting seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
+internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
 {
     private readonly ImmutableArray<IpAddress> _held = [.. held];
 
@@ -21,7 +21,7 @@ internal sealed class ClaimVerdict(ClaimSighting seen, ClusterAddresses.State st
     public string? WhyBack(IpAddress address) => seen.Families.IsEmpty
         ? seen.Shown.Contains(address) ? null : "it asks for no address of Fabric any more"
         // What a faulty spec had asked for before is not known, so nothing changes.
-        : seen.Fault is not null && seen.Egress is not null ? null
+        : seen.Fault is not null && !seen.IsService ? null
         : IsLeftAlone ? "another load balancer has given it an address"
         : seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
 
@@ -30,7 +30,7 @@ internal sealed class ClaimVerdict(ClaimSighting seen, ClusterAddresses.State st
     public IEnumerable<ClusterAddresses.Command.Give> Wants() =>
         from isV6 in IsLeftAlone ? [] : seen.Families
         let known = Of(seen.Shown, isV6)
-        where seen.Fault is null || seen.Egress is null && known is not null
+        where seen.Fault is null || seen.IsService && known is not null
         let pools = seen.RequestedPool is null || known is not null ? seen.Pools : [.. seen.Pools.Where(p => p == seen.RequestedPool)]
         select new ClusterAddresses.Command.Give(seen.Holder, isV6, pools, Of(seen.Wished, isV6), known, seen.Sharing) { IsLocal = seen.IsLocal };
 
@@ -38,14 +38,14 @@ internal sealed class ClaimVerdict(ClaimSighting seen, ClusterAddresses.State st
     public ClaimAnswer Answer(IReadOnlyCollection<string> refusals)
     {
         if (IsLeftAlone)
-            return new ClaimAnswer(null, null);
+            return new ClaimAnswer(seen, _held, null, null);
         if (seen.Families.IsEmpty)
-            return new ClaimAnswer(seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
+            return new ClaimAnswer(seen, _held, seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
         // Where no pool exists, another load balancer may still come for it.
         var isNobodys = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
         var requested = seen.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
         var trouble = seen.Fault ?? (isNobodys || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        return new ClaimAnswer(isNobodys ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
+        return new ClaimAnswer(seen, _held, isNobodys ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
     }
 
     private static IpAddress? Of(ImmutableArray<IpAddress> addresses, bool isV6) =>

@@ -20,6 +20,8 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
     /// <summary>The level of the release that brought the stream. No earlier one reads it, so such events need not wait until an upgrade is final.</summary>
     public const int FirstEventLevel = 2;
 
+    public static ClusterStream<State> Stream { get; } = new(new ClusterAddresses(), IsShared: false, FirstEventLevel);
+
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
     public abstract record Command : ICommand

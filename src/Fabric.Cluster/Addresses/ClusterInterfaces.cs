@@ -11,7 +11,7 @@ internal sealed class ClusterInterfaces
     private readonly (bool IsV6, int Length)[] _prefixes;
     private readonly ILookup<IpAddress, NodeName> _owners;
 
-    public ClusterInterfaces(IReadOnlyCollection<LeaseSighting> leases)
+    public ClusterInterfaces(IReadOnlyCollection<LeaseObservation> leases)
     {
         _byNode = leases.Where(l => l.Lease.Interfaces is not null).ToDictionary(l => l.Lease.Node, l => l.Lease.Interfaces!.Value);
         _subnets = [.. _byNode.Values.SelectMany(all => all).SelectMany(i => i.Subnets)];

@@ -15,7 +15,11 @@ public interface IAddressObjects
 
     /// <summary>All of them; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
     /// <remarks>They may be out of date: an object may have changed since, and may not have its last answer yet.</remarks>
-    AddressSightings? Look();
+    AddressObservation? Look();
+
+    /// <inheritdoc cref="Kubernetes.IAddressClaimSource.PrepareAsync"/>
+    Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken) =>
+        Task.FromResult<TimeSpan?>(null);
 
     /// <summary>
     /// Sets the answer for each object, by its uid. Objects without an answer stay as they are. Returns at once; <see cref="RunAsync"/> writes what
@@ -27,12 +31,12 @@ public interface IAddressObjects
     Task RunAsync(CancellationToken cancellationToken);
 }
 
-public sealed record AddressSightings(ImmutableArray<PoolSighting> Pools, ImmutableArray<ClaimSighting> Claims);
+public sealed record AddressObservation(ImmutableArray<PoolObservation> Pools, ImmutableArray<AddressClaim> Claims);
 
 /// <summary>An AddressPool object.</summary>
 /// <param name="Generation">Changes with the spec.</param>
 /// <param name="Fault">Why the spec can't be read, naming the field; null if it can.</param>
-public sealed record PoolSighting(
+public sealed record PoolObservation(
     ObjectRef Ref, long Generation, DateTimeOffset CreatedAt, ImmutableArray<AddressRange> Ranges, string? Fault = null)
 {
     /// <summary>The nodes that may announce its addresses; null: all.</summary>
@@ -42,13 +46,13 @@ public sealed record PoolSighting(
     public ImmutableArray<string> Interfaces { get; init; } = [];
 }
 
-/// <summary>A Service or an EgressAddress that asks for addresses, or whose status names some.</summary>
+/// <summary>A Service or another object that asks for addresses, or whose status names some.</summary>
 /// <param name="Families">
-/// Those of a Service's ClusterIPs, or those that an EgressAddress may have: false is IPv4, true IPv6. Empty if it asks for no address of Fabric.
+/// Those of a Service's ClusterIPs, or those that another object may have: false is IPv4, true IPv6. Empty if it asks for no address of Fabric.
 /// </param>
 /// <param name="Shown">The addresses in its status.</param>
 /// <param name="Pools">The pools that are for it, the first one first.</param>
-public sealed record ClaimSighting(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
+public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
 {
     /// <summary>Whether it asks for Fabric by name. Other load balancers may serve a Service that names nobody.</summary>
     public bool IsFabrics { get; init; }
@@ -80,8 +84,7 @@ public sealed record ClaimSighting(ObjectRef Ref, ImmutableArray<bool> Families,
     /// <summary>Why what it asks for can't be read, naming the field; null if it can.</summary>
     public string? Fault { get; init; }
 
-    /// <summary>Null for a Service.</summary>
-    public EgressAsk? Egress { get; init; }
+    public bool IsService => Ref.Kind == ServiceObject.Resource.Kind;
 
     public AddressHolder Holder => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
 }
@@ -92,11 +95,6 @@ public sealed record EndpointPlaces(ImmutableArray<NodeName> V4, ImmutableArray<
     public ImmutableArray<NodeName> Of(bool isV6) => isV6 ? V6 : V4;
 }
 
-/// <summary>What an EgressAddress object says beside the addresses that it asks for.</summary>
-/// <param name="Generation">Changes with the spec.</param>
-/// <param name="Pods">Who is to leave the cluster under the addresses, as in <see cref="EgressEvent.EgressSet"/>; null if it can't be read.</param>
-public sealed record EgressAsk(long Generation, string? Pods);
-
 /// <summary>What the objects should say, by their uids.</summary>
 public sealed record AddressAnswers(
     ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, ClaimAnswer> Claims)
@@ -105,18 +103,9 @@ public sealed record AddressAnswers(
         ImmutableSortedDictionary.Create<string, PoolReport>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, ClaimAnswer>(StringComparer.Ordinal));
 
-    /// <summary>Beside what <see cref="Claims"/> has for the same objects.</summary>
-    public ImmutableSortedDictionary<string, EgressReport> Egresses { get; init; } =
-        ImmutableSortedDictionary.Create<string, EgressReport>(StringComparer.Ordinal);
+    /// <summary>The node of each address.</summary>
+    public ImmutableSortedDictionary<IpAddress, AddressPlaces.Place> Places { get; init; } = ImmutableSortedDictionary<IpAddress, AddressPlaces.Place>.Empty;
 }
-
-/// <summary>The status that an EgressAddress object should have.</summary>
-/// <param name="Generation">The generation of the spec that this is about.</param>
-/// <param name="Nodes">Who has the addresses; as a rule it is one.</param>
-/// <param name="Reason">One word in CamelCase, for programs: docs/kubernetes.md has them all.</param>
-/// <param name="Message">For people: what is wrong and what to do.</param>
-public sealed record EgressReport(
-    long Generation, ImmutableArray<IpAddress> Addresses, ImmutableArray<NodeName> Nodes, bool IsReady, string Reason, string Message);
 
 /// <summary>The status that an AddressPool object should have.</summary>
 /// <param name="Generation">The generation of the spec that this is about.</param>
@@ -125,6 +114,7 @@ public sealed record EgressReport(
 /// <param name="Message">For people: what is wrong and what to do.</param>
 public sealed record PoolReport(long Generation, int Used, long Free, bool IsReady, string Reason, string Message);
 
+/// <param name="Held">All addresses that the claim has.</param>
 /// <param name="Addresses">What the Service's status should name; null leaves it as it is.</param>
 /// <param name="Trouble">Why it lacks an address, or has not the one that it asks for; null if it has all.</param>
-public sealed record ClaimAnswer(ImmutableArray<IpAddress>? Addresses, string? Trouble);
+public sealed record ClaimAnswer(AddressClaim Claim, ImmutableArray<IpAddress> Held, ImmutableArray<IpAddress>? Addresses, string? Trouble);

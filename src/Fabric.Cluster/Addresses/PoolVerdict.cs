@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Whether a pool may give addresses.</summary>
 /// <param name="Fault">Why it may not; null if it may.</param>
-internal sealed record PoolVerdict(PoolSighting Pool, string Reason, string? Fault)
+internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? Fault)
 {
     public const string Invalid = "Invalid";
     public const string Overlaps = "Overlaps";
@@ -14,7 +14,7 @@ internal sealed record PoolVerdict(PoolSighting Pool, string Reason, string? Fau
     /// <param name="taken">What is in use for something else, each with a name for people.</param>
     /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. The pools in the verdicts lack them.</param>
     public static ImmutableArray<PoolVerdict> Of(
-        ImmutableArray<PoolSighting> pools, IReadOnlyCollection<(Cidr Cidr, string What)> taken, ImmutableSortedSet<IpAddress> reserved)
+        ImmutableArray<PoolObservation> pools, IReadOnlyCollection<(Cidr Cidr, string What)> taken, ImmutableSortedSet<IpAddress> reserved)
     {
         var verdicts = ImmutableArray.CreateBuilder<PoolVerdict>(pools.Length);
         foreach (var pool in pools.OrderBy(p => p.CreatedAt).ThenBy(p => p.Ref.Name, StringComparer.Ordinal))
@@ -27,7 +27,7 @@ internal sealed record PoolVerdict(PoolSighting Pool, string Reason, string? Fau
             ? this with { Pool = Pool with { Ranges = ranges } }
             : new PoolVerdict(Pool, Invalid, "spec.addresses has only network or broadcast addresses of the nodes' subnets: add host addresses");
 
-    private static PoolVerdict Judge(PoolSighting pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<(Cidr Cidr, string What)> taken)
+    private static PoolVerdict Judge(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<(Cidr Cidr, string What)> taken)
     {
         if (pool.Fault is { } fault)
             return new PoolVerdict(pool, Invalid, fault);

@@ -19,7 +19,14 @@ public sealed class ClusterEntities : IAsyncDisposable
     private const int MostUnknowns = 10;
 
     private readonly EntityHost _host;
+    private readonly IClusterStore _store;
+    private readonly string _cluster;
+    private readonly int _keepEvents;
+    private readonly Func<bool> _mayRetry;
+    private readonly NodeOrigins _origins;
     private readonly bool _readsFirst;
+    private readonly List<ClusterEntity> _shared;
+    private readonly Dictionary<string, ClusterEntity> _features = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PersistenceId, ClusterEntity<VtepMesh.State>> _meshes = [];
 
     /// <param name="beside">This agent's entities; the new actors live in the same system.</param>
@@ -33,6 +40,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     public ClusterEntities(EntityHost beside, string place, IClusterStore store, string cluster, StreamRules rules, NodeRef writer, long incarnation,
         Func<bool>? mayRetry = null)
     {
+        (_store, _cluster, _keepEvents, _mayRetry) = (store, cluster, rules.KeepEvents, mayRetry ?? (static () => true));
         var options = new HostOptions
         {
             Writer = $"{writer.Node}/{writer.Uid}",
@@ -45,47 +53,33 @@ public sealed class ClusterEntities : IAsyncDisposable
         _readsFirst = place != Singletons;
         Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _readsFirst, new Membership().Initial);
         PodCidr = new(_host, Fabric.Cluster.PodCidr.Id(cluster), _readsFirst, new PodCidr().Initial);
-        Networks = new(_host, VirtualNetworks.Id(cluster), _readsFirst, new VirtualNetworks().Initial);
-        Addresses = new(_host, ClusterAddresses.Id(cluster), _readsFirst, new ClusterAddresses().Initial);
-        AddressPlaces = new(_host, Fabric.Cluster.AddressPlaces.Id(cluster), _readsFirst, new AddressPlaces().Initial);
-        Egresses = new(_host, Fabric.Cluster.Egresses.Id(cluster), _readsFirst, new Egresses().Initial);
-        var origins = new NodeOrigins(() => Membership.State);
+        _shared = [Membership, PodCidr];
+        _origins = new NodeOrigins(() => Membership.State);
         Register(new Membership(), members => members.EventLevel, _ => Membership);
         Register(new PodCidr(), _ => Membership.State.EventLevel, _ => PodCidr);
-        Register(new VirtualNetworks(), _ => Membership.State.EventLevel, _ => Networks);
-        Register(new ClusterAddresses(), _ => Math.Max(ClusterAddresses.FirstEventLevel, Membership.State.EventLevel), _ => Addresses);
-        Register(new AddressPlaces(), _ => Math.Max(ClusterAddresses.FirstEventLevel, Membership.State.EventLevel), _ => AddressPlaces);
-        Register(new Egresses(), _ => Math.Max(ClusterAddresses.FirstEventLevel, Membership.State.EventLevel), _ => Egresses);
         Register(new VtepMesh(), _ => Membership.State.EventLevel, Mesh);
-
-        void Register<TState>(IEntity<TState> entity, Func<TState, int> eventLevel, Func<PersistenceId, ClusterEntity<TState>> find)
-            where TState : class => _host.Register(entity, store, new SharedStream<TState>
-            {
-                KeepEvents = rules.KeepEvents,
-                MayRetry = mayRetry ?? (static () => true),
-                Origins = origins,
-                EventLevel = eventLevel,
-                Reached = (id, state, sequenceNr) => find(id).Reached(state, sequenceNr),
-            });
     }
 
     public ClusterEntity<Membership.State> Membership { get; }
 
     public ClusterEntity<PodCidr.State> PodCidr { get; }
 
-    public ClusterEntity<VirtualNetworks.State> Networks { get; }
+    /// <summary>The entities in use whose streams any agent may write.</summary>
+    public IEnumerable<ClusterEntity> Known => [.. _shared, .. _meshes.Values];
 
-    /// <summary>Only whoever follows the objects that ask for addresses reads and writes them.</summary>
-    public ClusterEntity<ClusterAddresses.State> Addresses { get; }
-
-    /// <summary>Which node answers for which of them.</summary>
-    public ClusterEntity<AddressPlaces.State> AddressPlaces { get; }
-
-    /// <inheritdoc cref="Addresses"/>
-    public ClusterEntity<Egresses.State> Egresses { get; }
-
-    /// <summary>All others that were asked for so far.</summary>
-    public IEnumerable<ClusterEntity> Known => [Membership, PodCidr, Networks, AddressPlaces, .. _meshes.Values];
+    /// <summary>The entity of a feature's stream.</summary>
+    public ClusterEntity<TState> Of<TState>(ClusterStream<TState> stream)
+        where TState : class
+    {
+        if (_features.TryGetValue(stream.Entity.Kind, out var known))
+            return (ClusterEntity<TState>)known;
+        var entity = new ClusterEntity<TState>(_host, stream.Id(_cluster), _readsFirst, stream.Entity.Initial);
+        Register(stream.Entity, _ => Math.Max(stream.MinEventLevel, Membership.State.EventLevel), _ => entity);
+        _features.Add(stream.Entity.Kind, entity);
+        if (stream.IsShared)
+            _shared.Add(entity);
+        return entity;
+    }
 
     /// <param name="id">One of <see cref="VtepMesh"/>'s.</param>
     public ClusterEntity<VtepMesh.State> Mesh(PersistenceId id)
@@ -100,6 +94,16 @@ public sealed class ClusterEntities : IAsyncDisposable
 
     /// <summary>Stops the actors, and returns when the last one has stopped.</summary>
     public async ValueTask DisposeAsync() => await _host.StopAsync();
+
+    private void Register<TState>(IEntity<TState> entity, Func<TState, int> eventLevel, Func<PersistenceId, ClusterEntity<TState>> find)
+        where TState : class => _host.Register(entity, _store, new SharedStream<TState>
+        {
+            KeepEvents = _keepEvents,
+            MayRetry = _mayRetry,
+            Origins = _origins,
+            EventLevel = eventLevel,
+            Reached = (id, state, sequenceNr) => find(id).Reached(state, sequenceNr),
+        });
 
     /// <summary>Passes on what the answers to commands do not tell.</summary>
     /// <remarks>Trouble with the store is no trouble with the node's own journal, and other machines' clocks are not this agent's to judge.</remarks>

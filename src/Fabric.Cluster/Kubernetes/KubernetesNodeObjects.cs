@@ -12,26 +12,26 @@ namespace Fabric.Cluster.Kubernetes;
 /// </summary>
 public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time, Action<string> report) : INodeObjects
 {
-    private readonly Informer<NodeObject, NodeSighting?> _nodes = new(
-        api, NodeObject.Resource, ObjectQuery.All, n => Sighting(n, report), time, report);
+    private readonly Informer<NodeObject, NodeObservation?> _nodes = new(
+        api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, report), time, report);
 
     private readonly NodeNetworkMarker _marker = new(api, time, report);
 
-    private ImmutableSortedDictionary<ObjectKey, NodeSighting?>? _taken;
-    private ImmutableSortedDictionary<NodeName, NodeSighting> _sightings = ImmutableSortedDictionary<NodeName, NodeSighting>.Empty;
+    private ImmutableSortedDictionary<ObjectKey, NodeObservation?>? _taken;
+    private ImmutableSortedDictionary<NodeName, NodeObservation> _observations = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;
 
     public ChangeSignal Changed => _nodes.Changed;
 
-    public ImmutableSortedDictionary<NodeName, NodeSighting>? Look()
+    public ImmutableSortedDictionary<NodeName, NodeObservation>? Look()
     {
         if (!_nodes.HasSynced)
             return null;
         if (!ReferenceEquals(_taken, _nodes.Objects))
         {
             _taken = _nodes.Objects;
-            _sightings = _taken.Values.OfType<NodeSighting>().ToImmutableSortedDictionary(s => s.Node, s => s);
+            _observations = _taken.Values.OfType<NodeObservation>().ToImmutableSortedDictionary(s => s.Node, s => s);
         }
-        return _sightings;
+        return _observations;
     }
 
     public async Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken)
@@ -59,7 +59,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         }
     }
 
-    private static NodeSighting? Sighting(NodeObject node, Action<string> report)
+    private static NodeObservation? Observe(NodeObject node, Action<string> report)
     {
         if (node.Metadata is not { Name: { } name, Uid: { } uid } || NodeName.Fault(name) is not null)
             return null;
@@ -71,7 +71,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
             else
                 report($"Node {name}: spec.podCIDRs holds '{text}', which is no CIDR");
         }
-        return new NodeSighting(new NodeName(name), uid, cidrs.ToImmutable())
+        return new NodeObservation(new NodeName(name), uid, cidrs.ToImmutable())
         {
             Addresses = node.AddressesOfNode(),
             Labels = node.Metadata.Labels,

@@ -1,6 +1,8 @@
+using Fabric.Actors;
+
 namespace Fabric.Cluster;
 
-/// <summary>A delay that ends without an exception when it is cancelled, for loops that normally end by cancellation.</summary>
+/// <summary>Waits that end without an exception when they are cancelled, for loops that normally end by cancellation.</summary>
 internal static class Quiet
 {
     public static async Task Delay(TimeSpan duration, TimeProvider time, CancellationToken cancellationToken)
@@ -12,6 +14,23 @@ internal static class Quiet
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             return;
+        }
+    }
+
+    /// <summary>Raises <paramref name="target"/> now and after each change of <paramref name="source"/>.</summary>
+    public static async Task ForwardAsync(this ChangeSignal source, ChangeSignal target, CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                var seen = source.Count;
+                target.Raise();
+                await source.WaitAsync(seen, cancellationToken);
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
         }
     }
 }

@@ -12,7 +12,7 @@ public interface INodeObjects
 
     /// <summary>All Node objects; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
     /// <remarks>They may be out of date: a missing object may be new, and a present one may be gone. See <see cref="IsDeletedAsync"/>.</remarks>
-    ImmutableSortedDictionary<NodeName, NodeSighting>? Look();
+    ImmutableSortedDictionary<NodeName, NodeObservation>? Look();
 
     /// <summary>
     /// Whether a Node object that somebody has seen no longer exists, by a reading of the newest state. Null if that can't be read now.
@@ -31,7 +31,7 @@ public interface INodeObjects
 /// <summary>The part of a Node object that the cluster needs.</summary>
 /// <param name="ObjectUid">Another object of the same name has another one.</param>
 /// <param name="PodCidrs">As <c>spec.podCIDRs</c> has them; empty while no allocator has given it any.</param>
-public sealed record NodeSighting(NodeName Node, string ObjectUid, ImmutableArray<Cidr> PodCidrs)
+public sealed record NodeObservation(NodeName Node, string ObjectUid, ImmutableArray<Cidr> PodCidrs)
 {
     /// <summary>With this label a node takes no connections from outside for load balancers (kubernetes.io/docs, well-known labels).</summary>
     public const string LeftOutLabel = "node.kubernetes.io/exclude-from-external-load-balancers";

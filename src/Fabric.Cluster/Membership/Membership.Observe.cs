@@ -7,10 +7,10 @@ namespace Fabric.Cluster;
 /// <summary>How leases change members.</summary>
 public sealed partial class Membership
 {
-    private Decision Observe(State state, ImmutableArray<LeaseSighting> leases, DateTimeOffset at)
+    private Decision Observe(State state, ImmutableArray<LeaseObservation> leases, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
-        var seen = new SortedDictionary<NodeName, LeaseSighting>();
+        var seen = new SortedDictionary<NodeName, LeaseObservation>();
         foreach (var sighting in leases)
             seen[sighting.Lease.Node] = sighting;
         var names = new SortedSet<NodeName>(state.Members.Keys);
@@ -56,7 +56,7 @@ public sealed partial class Membership
         }
     }
 
-    private static void See(State state, Member? member, LeaseSighting sighting, SortedDictionary<NodeName, LeaseSighting> seen,
+    private static void See(State state, Member? member, LeaseObservation sighting, SortedDictionary<NodeName, LeaseObservation> seen,
         SortedDictionary<string, Member> holders, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
         var lease = sighting.Lease;
@@ -95,7 +95,7 @@ public sealed partial class Membership
         events.Add(new MembershipEvent.MemberUp(lease.Node, lease.Incarnation, "its lease is held", at));
     }
 
-    private static void Judge(Member member, LeaseSighting sighting, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
+    private static void Judge(Member member, LeaseObservation sighting, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
         var (lease, liveness) = (sighting.Lease, sighting.Liveness);
         var state = member.State;

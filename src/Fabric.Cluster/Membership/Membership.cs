@@ -38,7 +38,7 @@ public sealed partial class Membership : IEntity<Membership.State>
         /// <summary>
         /// All node leases that there are, with their liveness; a lease that is not listed has been deleted.
         /// </summary>
-        public sealed record Observe(ImmutableArray<LeaseSighting> Leases) : Command;
+        public sealed record Observe(ImmutableArray<LeaseObservation> Leases) : Command;
 
         /// <summary>The singletons run on this node now.</summary>
         public sealed record Lead(NodeRef Node, long Incarnation) : Command;

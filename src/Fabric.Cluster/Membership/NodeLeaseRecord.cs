@@ -71,4 +71,4 @@ public enum NodeLeaseState
 }
 
 /// <summary>A node's lease as an observer sees it.</summary>
-public sealed record LeaseSighting(NodeLeaseRecord Lease, LeaseLiveness Liveness);
+public sealed record LeaseObservation(NodeLeaseRecord Lease, LeaseLiveness Liveness);

@@ -25,7 +25,7 @@ public sealed record ClusterSettings(
     /// <summary>Where Services have their ClusterIPs, as far as that is known.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
-    /// <summary>Whether nodes with the label <see cref="NodeSighting.LeftOutLabel"/> announce LoadBalancer IPs too.</summary>
+    /// <summary>Whether nodes with the label <see cref="NodeObservation.LeftOutLabel"/> announce LoadBalancer IPs too.</summary>
     public bool IgnoresExcludeLabel { get; init; }
 
     public StreamRules Streams { get; init; } = StreamRules.Default;

@@ -18,12 +18,12 @@ namespace Fabric.Cluster;
 /// <param name="self">This node, with the incarnation that its lease has.</param>
 /// <param name="actors">Gives this agent's entities; the singletons' actors start beside them with each term, and stop with it.</param>
 /// <param name="report">Receives a sentence about each change of the role and each failure.</param>
+/// <param name="controllers">Create the features' controllers for one term, in the order in which they run.</param>
 /// <param name="nodeObjects">Creates what follows the Node objects for one term; null outside Kubernetes.</param>
-/// <param name="networkObjects">Creates what follows the Network objects for one term; null outside Kubernetes.</param>
 /// <param name="placement">Who is fit to run them; null if nobody says.</param>
 /// <param name="heard">Whose agents are heard of; null if none are.</param>
 public sealed class SingletonHost(IClusterStore store, ClusterSettings settings, SingletonLeaseRecord self, Func<EntityHost> actors,
-    TimeProvider time, Action<string> report, Func<INodeObjects>? nodeObjects = null, Func<INetworkObjects>? networkObjects = null,
+    TimeProvider time, Action<string> report, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
     SingletonPlacement? placement = null, HeardAgents? heard = null)
 {
     private bool? _wasFit;
@@ -36,9 +36,6 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     /// store may take although it refuses events.
     /// </summary>
     public Action<string?> StoreFaulted { get; init; } = _ => { };
-
-    /// <summary>Creates what follows the address pools and those that ask for addresses, for one term; null outside Kubernetes.</summary>
-    public Func<IAddressObjects>? AddressObjects { get; init; }
 
     /// <summary>How long a holder that is not fit may leave its lease as it is. It renews it after three fifths of that.</summary>
     private TimeSpan SilenceAllowed => settings.LeaseDuration / 3;
@@ -79,7 +76,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         var watcher = new LeaseWatcher(store, SingletonLeaseRecord.LeaseName, time, report);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watch = watcher.RunAsync(watching.Token);
-        var placed = WakeWhenPlacedAsync(watcher.Changed, watching.Token);
+        var placed = placement?.Changed.ForwardAsync(watcher.Changed, watching.Token) ?? Task.CompletedTask;
         long? freeSince = null;
         try
         {
@@ -129,23 +126,6 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             : observed.Lease.Duration - observed.Silence;
     }
 
-    private async Task WakeWhenPlacedAsync(ChangeSignal woken, CancellationToken cancellationToken)
-    {
-        while (placement is not null && !cancellationToken.IsCancellationRequested)
-        {
-            var seen = placement.Changed.Count;
-            woken.Raise();
-            try
-            {
-                await placement.Changed.WaitAsync(seen, cancellationToken);
-            }
-            catch (OperationCanceledException)
-            {
-                return;
-            }
-        }
-    }
-
     private SingletonLeaseRecord Record()
     {
         var record = self with { StoreFault = _storeFault, IsListening = heard is { IsListening: true } };
@@ -169,20 +149,22 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, report);
         await using var entities = new ClusterEntities(actors(), ClusterEntities.Singletons, store, settings.Cluster, settings.Streams,
             new NodeRef(self.Node, self.Uid), self.Incarnation, () => held.IsSurelyHeld);
-        var work = new SingletonWork(
-            store, settings, entities, self, held, watcher, nodeObjects?.Invoke(), networkObjects?.Invoke(), time, Fault)
-        { Heard = heard, AddressObjects = AddressObjects?.Invoke() };
+        var nodes = nodeObjects?.Invoke();
+        var work = new SingletonWork(new SingletonTerm(settings, entities, nodes, watcher.Changed, time), store, self, watcher, heard, controllers);
+        Task?[] tasks =
+        [
+            placement?.WhenTakenAwayAsync(self.Node, _wasFit, term.Token),
+            RenewAsync(held, term.Token),
+            watcher.RunAsync(term.Token),
+            work.WatchStreamsAsync(term.Token),
+            heard?.Changed.ForwardAsync(watcher.Changed, term.Token),
+            nodes?.RunAsync(term.Token),
+            nodes?.Changed.ForwardAsync(watcher.Changed, term.Token),
+            .. work.Controllers.Select(controller => controller.WatchAsync(term.Token)),
+            work.RunAsync(held, Fault, term.Token),
+        ];
         // The term ends when any of these tasks ends, however it ends.
-        await Task.WhenAll(
-            placement is null ? Task.CompletedTask : EndTermAfter(placement.WhenTakenAwayAsync(self.Node, _wasFit, term.Token), term),
-            EndTermAfter(RenewAsync(held, term.Token), term),
-            EndTermAfter(watcher.RunAsync(term.Token), term),
-            EndTermAfter(work.WatchStreamsAsync(term.Token), term),
-            heard is null ? Task.CompletedTask : EndTermAfter(work.WatchAgentsAsync(heard, term.Token), term),
-            EndTermAfter(work.WatchNodeObjectsAsync(term.Token), term),
-            EndTermAfter(work.WatchNetworkObjectsAsync(term.Token), term),
-            EndTermAfter(work.WatchAddressObjectsAsync(term.Token), term),
-            EndTermAfter(work.RunAsync(term.Token), term));
+        await Task.WhenAll(tasks.OfType<Task>().Select(task => EndTermAfter(task, term)));
     }
 
     private static async Task EndTermAfter(Task task, CancellationTokenSource term)

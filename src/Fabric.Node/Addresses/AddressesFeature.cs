@@ -1,8 +1,9 @@
 using Fabric.Cluster;
+using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Messages;
+using Fabric.Kubernetes;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.Endpoints;
@@ -17,13 +18,19 @@ internal static class AddressesFeature
     /// <summary>This node answers for addresses of the cluster that are placed here, and notices when another one can't any more.</summary>
     /// <param name="onNetworkChange">Registers a callback for changes of the host's links and addresses.</param>
     public static IServiceCollection AddAddresses(this IServiceCollection services, Action<IServiceProvider, Action> onNetworkChange) => services
-        .AddSingleton<IAddressPlaces>(s =>
+        .AddClusterStream(ClusterAddresses.Stream, FollowedStreams.Addresses)
+        .AddClusterStream(AddressPlaces.Stream, FollowedStreams.AddressPlaces)
+        .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
+            : new KubernetesAddressObjects(api, s.GetServices<Func<SingletonTerm, IAddressClaimSource>>().Select(create => create(term)),
+                s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetRequiredService<AgentLog>().Warn))
+        .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<SingletonTerm, IAddressObjects?>>()(term)))
+        .AddSingleton(s =>
         {
             var remoting = s.GetService<AgentRemoting>();
-            var others = new RemotePlaces(remoting, s.GetRequiredService<NodeFold>());
-            return s.Make<ClusterPlaces>((Func<bool>)(() => remoting?.IsCutOff == true),
-                (Func<NodeName, long, CancellationToken, Task<KnownPlaces?>>)others.AskAsync);
+            return new OtherAgents(() => remoting?.IsCutOff == true, new RemotePlaces(remoting, s.GetRequiredService<NodeFold>()).AskAsync);
         })
+        .AddSingleton<ClusterPlaces>().AddFacts<ClusterPlaces>()
+        .AddSingleton<IAddressPlaces>(s => s.GetRequiredService<ClusterPlaces>())
         .AddSingleton(s =>
         {
             var ovs = s.GetRequiredService<ISwitch>();

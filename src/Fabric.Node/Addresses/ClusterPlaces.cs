@@ -3,37 +3,68 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
+using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Addresses;
 
-/// <param name="isAlone">Whether this agent has lost the others.</param>
-/// <param name="askAgent">Asks a node's agent what it knows beyond an event of the stream; null if it does not answer.</param>
-internal sealed class ClusterPlaces(ClusterLink link, Func<bool> isAlone, Func<NodeName, long, CancellationToken, Task<KnownPlaces?>> askAgent)
-    : IAddressPlaces
+/// <summary>The cluster's virtual IPs and their nodes, as this agent knows them from the store and from other agents.</summary>
+internal sealed class ClusterPlaces(
+    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressPlaces.State> places, OtherAgents others)
+    : IAddressPlaces, IFactSource
 {
+    private KnownPlaces? _told;
+
     public ChangeSignal Changes => link.Changes;
 
-    public AddressPlaces.State? State => link.AddressPlaces;
+    /// <summary>The owners of the addresses; null until that has been read.</summary>
+    public ClusterAddresses.State? Addresses => addresses.State;
 
-    public bool IsInterrupted => link.MissesPlaces;
+    public AddressPlaces.State? State => Known.State;
 
-    public bool IsAlone => isAlone();
+    /// <summary>The newest state that the store or another agent has told this node.</summary>
+    /// <remarks>The watch may lag behind the answers to this node's commands, above all after it was cut off.</remarks>
+    public KnownPlaces Known
+    {
+        get
+        {
+            var known = new KnownPlaces(places.State is null ? 0 : places.SequenceNr, places.State);
+            if (link.Entities?.Of(AddressPlaces.Stream) is { } asked && asked.SequenceNr > known.SequenceNr)
+                known = new KnownPlaces(asked.SequenceNr, asked.State);
+            return _told?.SequenceNr > known.SequenceNr ? _told : known;
+        }
+    }
+
+    public bool IsInterrupted => link.IsInterrupted(places.Id);
+
+    public bool IsAlone => others.IsAlone();
+
+    public NodeFacts AddTo(NodeFacts facts) =>
+        facts with { Cluster = facts.Cluster! with { Addresses = Addresses, AddressPlaces = State, AddressPlacesSequenceNr = Known.SequenceNr } };
 
     public async Task<AddressPlaces.State?> AskAsync(AddressPlaces.Command? command, CancellationToken cancellationToken)
     {
+        if (link.Entities?.Of(AddressPlaces.Stream) is not { } entity)
+            return null;
         var before = State;
-        var newest = await link.Operations.AskPlacesAsync(command, cancellationToken);
+        var answer = await (command is null ? entity.RefreshAsync(cancellationToken) : entity.AskAsync(command, cancellationToken));
         if (!ReferenceEquals(before, State))
             Changes.Raise();
-        return newest;
+        return answer is AskResult.Replied ? entity.State : null;
     }
 
     public async Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
     {
-        var known = link.KnownPlaces?.SequenceNr ?? 0;
-        var answers = await Task.WhenAll(nodes.Select(n => askAgent(n, known, cancellationToken)));
-        foreach (var answer in answers.OfType<KnownPlaces>())
-            link.Learn(answer);
+        var known = Known.SequenceNr;
+        var answers = await Task.WhenAll(nodes.Select(n => others.AskAsync(n, known, cancellationToken)));
+        if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Known.SequenceNr)
+        {
+            _told = newest;
+            Changes.Raise();
+        }
         return answers.Any(a => a is not null);
     }
 }
+
+/// <param name="IsAlone">Whether this agent has lost the others.</param>
+/// <param name="AskAsync">Asks a node's agent what it knows beyond an event of the stream; null if it does not answer.</param>
+internal sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownPlaces?>> AskAsync);

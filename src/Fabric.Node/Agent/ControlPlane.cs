@@ -1,4 +1,6 @@
 using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -21,7 +23,7 @@ internal static class ControlPlane
 {
     private const string StoreLoop = "cluster store";
 
-    /// <summary>This machine's kernel and Open vSwitch.</summary>
+    /// <summary>This machine's kernel, Open vSwitch and cluster store.</summary>
     public static IServiceCollection AddMachine(this IServiceCollection services) => services
         .AddSingleton<IKernel>(OpenKernel)
         .AddSingleton<IFloatingAddresses>(OpenFloatingAddresses)
@@ -41,6 +43,13 @@ internal static class ControlPlane
             var options = s.GetRequiredService<NodeOptions>();
             return new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>());
         })
+        // A store call may block on another process's transaction; the control plane must not.
+        .AddKeyedSingleton(StoreLoop, (s, _) =>
+        {
+            var log = s.GetRequiredService<AgentLog>();
+            return new EventLoop(StoreLoop, e => log.Error("unexpected failure in the cluster store", e));
+        })
+        .AddSingleton(AccessCluster)
         .AddSingleton<UnderlayWatch>();
 
     /// <summary>The node's entities, what they keep in step, and the answers to CNI calls.</summary>
@@ -72,21 +81,19 @@ internal static class ControlPlane
 
     /// <summary>This node's part in the cluster.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services
-        // A store call may block on another process's transaction; the control plane must not.
-        .AddKeyedSingleton(StoreLoop, (s, _) =>
-        {
-            var log = s.GetRequiredService<AgentLog>();
-            return new EventLoop(StoreLoop, e => log.Error("unexpected failure in the cluster store", e));
-        })
-        .AddPart(s =>
-        {
-            var (options, node) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<NodeParameters>());
-            var (directory, log) = (s.GetRequiredService<StateDirectory>(), s.GetRequiredService<AgentLog>());
-            var (time, loop) = (s.GetRequiredService<TimeProvider>(), s.GetRequiredKeyedService<EventLoop>(StoreLoop));
-            return s.GetRequiredService<NodeCore>().LinkTo(() => options.ClusterStore.Open(options.ClusterName, time, loop), directory.RaiseIncarnation,
-                s.GetService<IKubernetesPart>(), () => Confirm(directory, node.BootId, log), s.GetService<Fabric.Cluster.SingletonPlacement>(),
-                s.GetService<Fabric.Cluster.HeardAgents>());
-        });
+        .AddSingleton<ClusterFeatures>()
+        .AddPart(s => s.GetRequiredService<NodeCore>().LinkTo(s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<ClusterFeatures>(),
+            s.GetService<IKubernetesPart>(), s.GetService<SingletonPlacement>(), s.GetService<HeardAgents>()))
+        .AddSingletonController((s, term) => new VirtualNetworkController(term,
+            s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] kinds ? new AllNetworkObjects([.. kinds.Select(follow => follow())]) : null));
+
+    private static ClusterAccess AccessCluster(IServiceProvider s)
+    {
+        var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
+        var loop = s.GetRequiredKeyedService<EventLoop>(StoreLoop);
+        return new ClusterAccess(() => node.Options.ClusterStore.Open(node.Options.ClusterName, s.GetRequiredService<TimeProvider>(), loop),
+            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetRequiredService<AgentLog>()));
+    }
 
     private static void Confirm(StateDirectory directory, string bootId, AgentLog log)
     {

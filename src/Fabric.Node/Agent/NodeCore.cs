@@ -171,19 +171,16 @@ public sealed partial class NodeCore : IDisposable
     }
 
     /// <summary>This node's side of the cluster. Run it beside <see cref="RunAsync"/>, once that has recovered.</summary>
-    /// <param name="open">Opens the store; fails with <see cref="JournalException"/> while it can't be reached.</param>
-    /// <param name="raiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
     /// <param name="kubernetes">Null outside Kubernetes.</param>
-    /// <param name="confirmed">Notes that the store has confirmed this node's blocks since the machine booted.</param>
     /// <param name="placement">Where the cluster of agents wants the singletons; null without it.</param>
     /// <param name="heard">Whose agents that cluster hears of; null without it.</param>
-    public ClusterLink LinkTo(Func<IClusterStore> open, Action<long> raiseIncarnation, IKubernetesPart? kubernetes, Action confirmed,
+    public ClusterLink LinkTo(ClusterAccess access, ClusterFeatures features, IKubernetesPart? kubernetes,
         SingletonPlacement? placement = null, HeardAgents? heard = null) =>
-        _cluster = new ClusterLink(open, _node, new NodeInCluster(Host, Fold, _store, Standing, PodCidrs, Networks), _incarnation,
-            raiseIncarnation, kubernetes, () =>
+        _cluster = new ClusterLink(access, _node, new NodeInCluster(Host, Fold, _store, Standing, PodCidrs, Networks), _incarnation,
+            features, kubernetes, () =>
             {
                 Readiness.NeedsConfirmation = false;
-                confirmed();
+                access.ConfirmBoot();
             }, _time, _log)
         {
             Placement = placement,

@@ -10,9 +10,7 @@ using Fabric.Node.Options;
 namespace Fabric.Node.Cluster;
 
 /// <summary>This node's side of the cluster: its own contribution, and the cluster streams that it follows.</summary>
-/// <param name="open">Opens the store; fails with <see cref="JournalException"/> while it can't be reached.</param>
 /// <param name="here">The parts of this node that the cluster's streams act on.</param>
-/// <param name="raiseIncarnation">Stores a higher incarnation.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="confirmed">Called on the loop once this node has read and adopted all that the store knows of its blocks.</param>
 /// <remarks>
@@ -20,7 +18,7 @@ namespace Fabric.Node.Cluster;
 /// Lives on the event loop. A store that can't be reached stops nothing here.
 /// </remarks>
 public sealed class ClusterLink(
-    Func<IClusterStore> open, NodeParameters node, NodeInCluster here, long incarnation, Action<long> raiseIncarnation,
+    ClusterAccess access, NodeParameters node, NodeInCluster here, long incarnation, ClusterFeatures features,
     IKubernetesPart? kubernetes, Action confirmed, TimeProvider time, AgentLog log) : IAgentPart
 {
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(1);
@@ -33,10 +31,7 @@ public sealed class ClusterLink(
     private MembershipFollower? _members;
     private NetworksFollower? _networks;
     private NetworkMeshes? _networkMeshes;
-    private AddressesFollower? _addresses;
-    private AddressPlacesFollower? _addressPlaces;
-    private EgressesFollower? _egresses;
-    private KnownPlaces? _toldPlaces;
+    private ImmutableArray<StreamFollower> _followers = [];
     private ImmutableArray<NodeInterface>? _interfaces;
 
     /// <summary>Why the store can't be read, or null.</summary>
@@ -62,24 +57,11 @@ public sealed class ClusterLink(
     /// <summary>Whether this node certainly runs the cluster's singletons.</summary>
     public bool IsSingleton => _part?.Singletons?.IsHolder ?? false;
 
-    /// <summary>Which node answers for which address of the cluster; null until that has been read.</summary>
-    public AddressPlaces.State? AddressPlaces => KnownPlaces?.State;
+    /// <summary>This node's own actors for the cluster's streams; null before it has joined.</summary>
+    public ClusterEntities? Entities => _part?.Operations;
 
-    /// <summary>The newest that the store has told this node, or another agent.</summary>
-    /// <remarks>The watch may lag behind what this node has been answered, above all after it was cut off.</remarks>
-    public KnownPlaces? KnownPlaces
-    {
-        get
-        {
-            var known = _addressPlaces is { State: { } followed } follower ? new KnownPlaces(follower.SequenceNr, followed) : null;
-            if (_part?.Operations?.AddressPlaces is { } asked && asked.SequenceNr > (known?.SequenceNr ?? 0))
-                known = new KnownPlaces(asked.SequenceNr, asked.State);
-            return _toldPlaces?.SequenceNr > (known?.SequenceNr ?? 0) ? _toldPlaces : known;
-        }
-    }
-
-    /// <summary>Whether the store has stopped to say which node answers for which address.</summary>
-    public bool MissesPlaces => _contact.IsInterrupted(Fabric.Cluster.AddressPlaces.Id(node.Options.ClusterName).ToString());
+    /// <summary>Whether the store has stopped delivering a stream's events.</summary>
+    public bool IsInterrupted(PersistenceId stream) => _contact.IsInterrupted(stream.ToString());
 
     /// <summary>Tells the cluster which interfaces this node has, now or when it joins.</summary>
     public void Publish(ImmutableArray<NodeInterface> interfaces)
@@ -88,24 +70,8 @@ public sealed class ClusterLink(
         _part?.Publish(interfaces);
     }
 
-    /// <summary>Takes note of what another agent knows.</summary>
-    public void Learn(KnownPlaces places)
-    {
-        ArgumentNullException.ThrowIfNull(places);
-        if (places.State is null || places.SequenceNr <= (KnownPlaces?.SequenceNr ?? 0))
-            return;
-        _toldPlaces = places;
-        Changes.Raise();
-    }
-
     /// <summary>The node that runs them, as last heard.</summary>
     public NodeName? Singleton => _members?.State?.Singleton?.Node;
-
-    /// <summary>Who has the addresses that belong to the cluster; null until that has been read.</summary>
-    public ClusterAddresses.State? Addresses => _addresses?.State;
-
-    /// <summary>The objects that give pods a fixed address to the outside; null until they have been read.</summary>
-    public Egresses.State? Egresses => _egresses?.State;
 
     /// <summary>The cluster as this node knows it. Call it on the event loop; it never asks the store.</summary>
     public ClusterFacts Read() => new(
@@ -116,15 +82,10 @@ public sealed class ClusterLink(
         IsSingleton,
         _members?.State is { } members && _podCidrs?.State is { } podCidrs ? MemberView.Of(members, podCidrs.CidrsOf) : [],
         _podCidrs?.State is { } blocks ? ClusterCidrUse.Of(blocks, node.Options.Quarantine, time.GetUtcNow()) : [],
-        [.. new[] { _members?.Stall, _podCidrs?.Stall, _mesh?.Stall, _networks?.Stall, _addresses?.Stall, _addressPlaces?.Stall,
-            _egresses?.Stall }.OfType<string>(),
-            .. _networkMeshes?.Stalls ?? []],
+        [.. _followers.Select(f => f.Stall).OfType<string>(), .. _networkMeshes?.Stalls ?? []],
         Conditions())
     {
         Networks = [.. _networks?.State?.Networks.Values ?? []],
-        Addresses = Addresses,
-        AddressPlaces = AddressPlaces,
-        AddressPlacesSequenceNr = KnownPlaces?.SequenceNr ?? 0,
         Upgrade = Upgrade(),
     };
 
@@ -134,44 +95,32 @@ public sealed class ClusterLink(
     {
         await using var store = await OpenAsync(cancellationToken);
         _store = store;
-        var context = new FollowContext(
-            store, node.Streams.Catalog, new ClusterEventCopies(here.Host, here.Fold, log), _contact, time, log);
-        _part = new NodePart(store, node, here.Host, incarnation, raiseIncarnation, here.PodCidrs.TryLeaveAsync, kubernetes, Placement, _contact, time,
-            log)
-        { Heard = Heard };
+        var context = new FollowContext(store, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, log), _contact, time, log);
+        _part = new NodePart(store, node, here.Host, incarnation, access.RaiseIncarnation, here.PodCidrs.TryLeaveAsync, kubernetes, Placement, _contact,
+            time, log)
+        { Heard = Heard, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
             _part.Publish(interfaces);
-        _mesh = new MeshFollower(node, here.Host, here.Fold, context);
-        _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, context);
-        var members = Record(FollowedStreams.Membership);
-        var addresses = Record(FollowedStreams.Addresses);
-        var places = Record(FollowedStreams.AddressPlaces);
+        var level = new JournalLevel(here.Fold.Journal, time, log);
+        _mesh = new MeshFollower(node, here.Host, here.Fold, log);
+        _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, log);
+        _members = new MembershipFollower(node, here.Standing, _part, level);
+        _networks = new NetworksFollower(node);
+        _networkMeshes = new NetworkMeshes(node, here.Host, here.Fold, _networks, context);
+        _followers = [_members, _podCidrs, _mesh, _networks, .. features.Followers];
         here.Fold.Stored = async stored =>
         {
-            await members.KeepAsync(stored);
-            await addresses.KeepAsync(stored);
-            await places.KeepAsync(stored);
+            foreach (var follower in _followers)
+                await follower.SnapshotStoredAsync(stored);
         };
-        var level = new JournalLevel(here.Fold.Journal, time, log);
-        _members = new MembershipFollower(node, here.Standing, _part, members, level, context);
-        _networks = new NetworksFollower(node, context);
-        _networkMeshes = new NetworkMeshes(node, here.Host, here.Fold, _networks, context);
-        _addresses = new AddressesFollower(node, addresses, context);
-        _addressPlaces = new AddressPlacesFollower(node, places, context);
-        _egresses = new EgressesFollower(node, context);
         here.Networks.Connect(Operations, _networks);
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         await TaskGroup.RunAsync(
             [
-                _mesh.RunAsync(term.Token), _podCidrs.RunAsync(term.Token), _members.RunAsync(term.Token),
-                _networks.RunAsync(term.Token), _networkMeshes.RunAsync(term.Token), _part.RunAsync(term.Token), members.RunAsync(term.Token),
-                level.RunAsync(term.Token), _addresses.RunAsync(term.Token), addresses.RunAsync(term.Token), _addressPlaces.RunAsync(term.Token),
-                places.RunAsync(term.Token), _egresses.RunAsync(term.Token),
+                .. _followers.Select(f => f.RunAsync(context, term.Token)),
+                _networkMeshes.RunAsync(term.Token), _part.RunAsync(term.Token), level.RunAsync(term.Token),
             ], term);
         cancellationToken.ThrowIfCancellationRequested();
-
-        StreamRecord<TState> Record<TState>(FollowedStream<TState> stream)
-            where TState : class => new(stream, here.Fold, time, log);
     }
 
     /// <summary>Without the store, the journal says what was final when the node last knew.</summary>
@@ -211,7 +160,7 @@ public sealed class ClusterLink(
         {
             try
             {
-                var store = open();
+                var store = access.OpenStore();
                 _contact.Forget("");
                 return store;
             }
@@ -223,6 +172,12 @@ public sealed class ClusterLink(
         }
     }
 }
+
+/// <summary>What the cluster needs of the machine.</summary>
+/// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
+/// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
+/// <param name="ConfirmBoot">Notes that the store has confirmed this node's blocks since the machine booted.</param>
+public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record NodeInCluster(

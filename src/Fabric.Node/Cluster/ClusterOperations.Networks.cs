@@ -52,6 +52,7 @@ public sealed partial class ClusterOperations
     {
         if (access() is not { } cluster)
             return new AskResult.Unavailable(NotJoined().Reason);
-        return await ReadMembersAsync(cluster.Entities, cancellationToken) ?? await cluster.Entities.Networks.AskAsync(command, cancellationToken);
+        return await ReadMembersAsync(cluster.Entities, cancellationToken)
+            ?? await cluster.Entities.Of(VirtualNetworks.Stream).AskAsync(command, cancellationToken);
     }
 }

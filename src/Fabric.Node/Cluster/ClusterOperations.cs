@@ -55,7 +55,7 @@ public sealed partial class ClusterOperations(
         // The removal stands. The singletons' holder frees what the removed nodes still hold.
         if (answer is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
             return NotDone(answer);
-        var networks = await entities.Networks.AskAsync(
+        var networks = await entities.Of(VirtualNetworks.Stream).AskAsync(
             new VirtualNetworks.Command.FreeNodes(removed.Nodes, $"removed {By}"), cancellationToken);
         if (networks is not AskResult.Replied)
             return NotDone(networks);

@@ -14,10 +14,4 @@ public interface IKubernetesPart
 
     /// <summary>A follower of all Node objects, for one term of the singletons.</summary>
     INodeObjects FollowNodes();
-
-    /// <summary>A follower of all Network objects, for one term of the singletons.</summary>
-    INetworkObjects FollowNetworks();
-
-    /// <summary>A follower of all address pools and Services, for one term of the singletons.</summary>
-    IAddressObjects FollowAddresses();
 }

@@ -6,9 +6,8 @@ namespace Fabric.Node.Cluster;
 
 /// <summary>Follows the cluster's membership, and tells this node's parts what it says of this node.</summary>
 /// <remarks>All of its events are copied, so each node can tell what became of a member, also without the store.</remarks>
-public sealed class MembershipFollower(
-    NodeParameters node, ClusterStanding standing, NodePart part, StreamRecord<Membership.State> record, JournalLevel level, FollowContext context)
-    : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), context)
+public sealed class MembershipFollower(NodeParameters node, ClusterStanding standing, NodePart part, JournalLevel level)
+    : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), FollowedStreams.Membership)
 {
     protected override string? SubjectOf(IEvent e) =>
         e is MembershipEvent about && about.Node == node.Options.NodeName ? about.Node.Value : null;
@@ -26,6 +25,6 @@ public sealed class MembershipFollower(
             part.Rejoin(former.Incarnation);
         }
         level.Follow(state);
-        return record.FollowAsync(Id, SequenceNr, state);
+        return Task.CompletedTask;
     }
 }

@@ -11,14 +11,10 @@ namespace Fabric.Node.Cluster;
 
 /// <summary>Keeps a tunnel to every other node of a network's mesh, and to no other.</summary>
 /// <param name="joined">The virtual network; null for the default one.</param>
-public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, FollowContext context, FollowedNetwork? joined = null)
-    : StreamFollower<VtepMesh.State>(
-        new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni), context)
+public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, AgentLog log, FollowedNetwork? joined = null)
+    : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni))
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromSeconds(2);
-
-    private readonly AgentLog _log = context.Log;
-    private readonly TimeProvider _time = context.Time;
 
     // What each peer's tunnel was told last; null: to close. The fold learns of it some events later.
     private readonly Dictionary<NodeName, MeshEvent.VtepJoined?> _told = [];
@@ -37,10 +33,10 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// </summary>
     public bool IsCarriedOut => State is { } state && IsDone(state);
 
-    public override async Task RunAsync(CancellationToken cancellationToken)
+    public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([base.RunAsync(term.Token), LookAgainAsync(term.Token)], term);
+        await TaskGroup.RunAsync([base.RunAsync(context, term.Token), LookAgainAsync(context.Time, term.Token)], term);
         cancellationToken.ThrowIfCancellationRequested();
     }
 
@@ -48,11 +44,11 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// Repeats commands to tunnels that had no effect. They are sent without waiting for an answer: the journal may have refused the event, or the
     /// fold may not have known yet of a tunnel that had to be closed. The mesh's next event may be far away.
     /// </summary>
-    private async Task LookAgainAsync(CancellationToken cancellationToken)
+    private async Task LookAgainAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)
         {
-            await Task.Delay(LookAgainAfter, _time, cancellationToken);
+            await Task.Delay(LookAgainAfter, time, cancellationToken);
             var open = Open();
             foreach (var closed in _told.Where(t => t.Value is null && !open.ContainsKey(t.Key)).Select(t => t.Key).ToList())
                 _told.Remove(closed);
@@ -145,7 +141,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
                 + $"this node's options say {options.Overlay.ToString().ToLowerInvariant()} port {options.OverlayPort} with VNI {options.Vni}; "
                 + "pods here reach no other node: mend --overlay, --overlay-port or --vni";
         if (mismatch is not null && mismatch != Mismatch)
-            _log.Error(mismatch, null);
+            log.Error(mismatch, null);
         Mismatch = mismatch;
     }
 }

@@ -5,8 +5,8 @@ using Fabric.Node.Options;
 namespace Fabric.Node.Cluster;
 
 /// <summary>Knows the cluster's virtual networks.</summary>
-public sealed class NetworksFollower(NodeParameters node, FollowContext context)
-    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName), context)
+public sealed class NetworksFollower(NodeParameters node)
+    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName))
 {
     /// <summary>Raised after each change of the state.</summary>
     public event Action? Changed;

@@ -30,6 +30,8 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     /// <summary>Whose agents the cluster of agents hears of; null without it.</summary>
     public HeardAgents? Heard { get; init; }
 
+    public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
+
     public SingletonStatus? Singletons => _singletons?.Status;
 
     /// <summary>Carry out what this node and its operators ask the cluster for; null before the node has joined.</summary>
@@ -121,10 +123,9 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             new NodeRef(_record.Node, _record.Uid), _record.Incarnation);
         _singletons = new SingletonHost(store, Settings(),
             new SingletonLeaseRecord(_record.Node, _record.Uid, _record.Incarnation), () => host, time, log.Info,
-            kubernetes is null ? null : kubernetes.FollowNodes, kubernetes is null ? null : kubernetes.FollowNetworks, placement, Heard)
+            Controllers, kubernetes is null ? null : kubernetes.FollowNodes, placement, Heard)
         {
             StoreFaulted = fault => contact.Report(SingletonLeaseRecord.LeaseName, fault),
-            AddressObjects = kubernetes is null ? null : kubernetes.FollowAddresses,
         };
         using var term = new CancellationTokenSource();
         var singletons = _singletons.RunAsync(term.Token);

@@ -8,10 +8,9 @@ namespace Fabric.Node.Cluster;
 
 /// <summary>Gives this node its own blocks and the cluster's CIDRs.</summary>
 /// <param name="confirmed">Called after the first adoption, once everything that the store knows of the blocks has been read.</param>
-public sealed class PodCidrFollower(NodeParameters node, PodCidrKeeper blocks, Action confirmed, FollowContext context)
-    : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), context)
+public sealed class PodCidrFollower(NodeParameters node, PodCidrKeeper blocks, Action confirmed, AgentLog log)
+    : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName))
 {
-    private readonly AgentLog _log = context.Log;
     private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;
 
     /// <summary>CIDRs of this node's options that the cluster does not have. The cluster's CIDRs hold, so this is only reported, once.</summary>
@@ -56,7 +55,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrKeeper blocks, A
         ImmutableArray<Cidr> unused = cluster.IsEmpty ? [] : [.. node.Options.ClusterCidrs.Where(c => !cluster.Contains(c))];
         if (!unused.SequenceEqual(Unused) && !unused.IsEmpty)
         {
-            _log.Warn($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster, which has {string.Join(", ", cluster)}: "
+            log.Warn($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster, which has {string.Join(", ", cluster)}: "
                 + "fabric cidr add makes it so");
         }
         Unused = unused;

@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
 namespace Fabric.Node.Cluster;
@@ -9,11 +10,26 @@ namespace Fabric.Node.Cluster;
 /// <remarks>
 /// The follower stops at an event that this version does not know, keeps its last state, and reports that. Lives on the event loop.
 /// </remarks>
-public abstract class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, FollowContext context)
+public abstract class StreamFollower
+{
+    /// <summary>Why this version can't read the stream further, or null.</summary>
+    public string? Stall { get; protected set; }
+
+    /// <summary>Follows until cancelled.</summary>
+    public abstract Task RunAsync(FollowContext context, CancellationToken cancellationToken);
+
+    /// <summary>Called after a snapshot of the node's state was stored.</summary>
+    public abstract Task SnapshotStoredAsync(CancellationToken cancellationToken);
+}
+
+/// <inheritdoc/>
+/// <param name="history">How the node's journal stores the stream's states, for questions about the past; null: it does not.</param>
+public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null) : StreamFollower
     where TState : class
 {
     private readonly Dictionary<string, Causation> _causes = new(StringComparer.Ordinal);
     private Causation? _newest;
+    private StreamRecord<TState>? _record;
 
     public PersistenceId Id { get; } = id;
 
@@ -23,11 +39,17 @@ public abstract class StreamFollower<TState>(IEntity<TState> entity, Persistence
     /// <summary>The sequence number of the last event that was read.</summary>
     public long SequenceNr { get; private set; }
 
-    /// <summary>Why this version can't read the stream further, or null.</summary>
-    public string? Stall { get; private set; }
+    public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
+    {
+        _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await (_record is null ? FollowAsync(context, term.Token) : TaskGroup.RunAsync([FollowAsync(context, term.Token), _record.RunAsync(term.Token)], term));
+        cancellationToken.ThrowIfCancellationRequested();
+    }
 
-    /// <summary>Follows until cancelled.</summary>
-    public virtual async Task RunAsync(CancellationToken cancellationToken)
+    public override Task SnapshotStoredAsync(CancellationToken cancellationToken) => _record?.KeepAsync(cancellationToken) ?? Task.CompletedTask;
+
+    private async Task FollowAsync(FollowContext context, CancellationToken cancellationToken)
     {
         var fold = new ClusterFold<TState>(entity, Id, context.Store, context.Catalog, context.Time);
         await foreach (var step in fold.FollowAsync(cancellationToken))
@@ -43,12 +65,12 @@ public abstract class StreamFollower<TState>(IEntity<TState> entity, Persistence
                         Note(folded.Envelope);
                     }
                     if (State is not null)
-                        await TakeAsync(folded.State);
+                        await TakeAsync(folded.State, context.Contact);
                     break;
                 case FoldStep<TState>.CaughtUp up:
                     context.Contact.Reached(Id.ToString());
                     SequenceNr = up.SequenceNr;
-                    await TakeAsync(up.State);
+                    await TakeAsync(up.State, context.Contact);
                     break;
                 case FoldStep<TState>.Jumped jumped:
                     SequenceNr = jumped.SequenceNr;
@@ -56,7 +78,7 @@ public abstract class StreamFollower<TState>(IEntity<TState> entity, Persistence
                     _causes.Clear();
                     _newest = new Causation(Id, jumped.SequenceNr);
                     if (State is not null)
-                        await TakeAsync(jumped.State);
+                        await TakeAsync(jumped.State, context.Contact);
                     break;
                 case FoldStep<TState>.Interrupted interrupted:
                     context.Contact.Interrupted(Id.ToString(), interrupted.Reason);
@@ -78,8 +100,8 @@ public abstract class StreamFollower<TState>(IEntity<TState> entity, Persistence
     /// <summary>The subject of an event, if <see cref="CauseOf"/> will be asked for that subject; else null.</summary>
     protected virtual string? SubjectOf(IEvent e) => null;
 
-    /// <summary>Acts on a state: the first one at the stream's end, then each later one.</summary>
-    protected abstract Task ActAsync(TState state);
+    /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreContact.Changes"/> is raised.</summary>
+    protected virtual Task ActAsync(TState state) => Task.CompletedTask;
 
     /// <summary>The last event about a subject; without a subject, the last event that was noted. Null if none was.</summary>
     public Causation? CauseOf(string? subject = null) =>
@@ -92,14 +114,16 @@ public abstract class StreamFollower<TState>(IEntity<TState> entity, Persistence
             _causes[subject] = _newest;
     }
 
-    private async Task TakeAsync(TState state)
+    private async Task TakeAsync(TState state, StoreContact contact)
     {
         State = state;
         await ActAsync(state);
-        context.Contact.Changes.Raise();
+        if (_record is not null)
+            await _record.FollowAsync(Id, SequenceNr, state);
+        contact.Changes.Raise();
     }
 }
 
 /// <summary>What those who follow the cluster's streams share.</summary>
 public sealed record FollowContext(
-    IClusterStore Store, EventCatalog Catalog, ClusterEventCopies Copies, StoreContact Contact, TimeProvider Time, AgentLog Log);
+    IClusterStore Store, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies, StoreContact Contact, TimeProvider Time, AgentLog Log);

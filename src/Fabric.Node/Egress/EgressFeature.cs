@@ -1,7 +1,11 @@
 using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Cluster.Egress;
+using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.Kubernetes;
@@ -16,10 +20,16 @@ internal static class EgressFeature
     private const string PodConfined = "FabricNoEgress";
 
     /// <summary>Under which addresses this node's pods leave the cluster.</summary>
-    public static IServiceCollection AddEgress(this IServiceCollection services) => services.AddPart(s =>
+    public static IServiceCollection AddEgress(this IServiceCollection services) => services
+        .AddClusterStream(Egresses.Stream)
+        .AddSingleton<Func<SingletonTerm, IAddressClaimSource>>(s => term =>
+            new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<AgentLog>().Warn))
+        .AddPart(CreateFollower);
+
+    private static EgressFollower CreateFollower(IServiceProvider s)
     {
-        var (cluster, reconciler) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<Reconciler>());
-        var egress = new EgressFollower(new ClusterEgress(cluster), s.Make<PodLabels>(), s.GetRequiredService<NodeFold>(),
+        var reconciler = s.GetRequiredService<Reconciler>();
+        var egress = new EgressFollower(s.Make<ClusterEgress>(), s.Make<PodLabels>(), s.GetRequiredService<NodeFold>(),
             s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<TimeProvider>(),
             s.GetRequiredService<AgentLog>())
         {
@@ -28,5 +38,5 @@ internal static class EgressFeature
         };
         reconciler.Reconciled += () => egress.Reconciled(reconciler.ReconciledOrdering);
         return egress;
-    });
+    }
 }

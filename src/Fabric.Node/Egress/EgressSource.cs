@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster.Egress;
 using Fabric.Messages;
+using Fabric.Node.Addresses;
 using Fabric.Node.Cluster;
 using Fabric.Policy;
 
@@ -17,7 +19,7 @@ public interface IEgressSource
 }
 
 /// <summary>Puts together what the cluster's streams say: whom an object selects, which addresses it has, and which nodes have these.</summary>
-internal sealed class ClusterEgress(ClusterLink cluster) : IEgressSource
+internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterPlaces cluster) : IEgressSource
 {
     private static readonly EgressObjects s_none = new([], []);
 
@@ -25,7 +27,7 @@ internal sealed class ClusterEgress(ClusterLink cluster) : IEgressSource
 
     public EgressObjects? Read()
     {
-        if (cluster is not { Egresses: { } egresses, Addresses: { } addresses, AddressPlaces: { } places })
+        if (stream.State is not { } egresses || cluster is not { Addresses: { } addresses, State: { } places })
             return null;
         if (egresses.Objects.IsEmpty)
             return s_none;

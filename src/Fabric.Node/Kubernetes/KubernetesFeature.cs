@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Cluster;
+using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
+using Fabric.Node.Addresses;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
@@ -23,6 +26,8 @@ internal static class KubernetesFeature
             return link;
         })
         .AddSingleton<IKubernetesPart>(s => s.GetRequiredService<KubernetesLink>())
+        .AddSingleton<Func<INetworkObjects>>(s => () =>
+            new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>().Warn))
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Calls)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Own)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Pods)
@@ -39,8 +44,8 @@ internal static class KubernetesFeature
         })
         .AddPart(s =>
         {
-            var cluster = s.GetRequiredService<ClusterLink>();
-            Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (cluster.Addresses, cluster.AddressPlaces);
+            var (cluster, places) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterPlaces>());
+            Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (places.Addresses, places.State);
             return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
         });
 }

@@ -18,7 +18,6 @@ namespace Fabric.Node.Kubernetes;
 public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 {
     private readonly IKubernetesApi _api;
-    private readonly NodeParameters _node;
     private readonly TimeProvider _time;
     private readonly AgentLog _log;
     private readonly OwnNode _own;
@@ -30,7 +29,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     public KubernetesLink(
         IKubernetesApi api, NodeParameters node, TimeProvider time, AgentLog log, NodeMetrics metrics, Func<double> jitter)
     {
-        (_api, _node, _time, _log) = (api, node, time, log);
+        (_api, _time, _log) = (api, time, log);
         var name = node.Options.NodeName;
         _own = new OwnNode(api, name, time, log, jitter);
         _pods = new KnownPods(api, name, time, log, jitter);
@@ -76,14 +75,6 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     }
 
     public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _log.Warn);
-
-    /// <summary>Follows the objects of other projects that ask for virtual networks too.</summary>
-    public Func<IEnumerable<INetworkObjects>> FollowOtherNetworks { get; set; } = () => [];
-
-    public INetworkObjects FollowNetworks() =>
-        new AllNetworkObjects([new KubernetesNetworkObjects(_api, _time, _log.Warn), .. FollowOtherNetworks()]);
-
-    public IAddressObjects FollowAddresses() => new KubernetesAddressObjects(_api, _node.Options.NodeName, _time, _log.Warn);
 
     /// <summary>Follows the API's objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -86,18 +86,16 @@ public sealed class AddressCandidatesTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_exclude_label_stops_only_LoadBalancer_IPs_and_an_option_overrides_it(bool isIgnored) => Play(async (world, api) =>
+    public void The_exclude_label_stops_LoadBalancer_IPs_and_an_option_overrides_it(bool isIgnored) => Play(async (world, api) =>
     {
         foreach (var node in world.Nodes)
-            world.NodeObjects!.SetLabels(node.Name, NodeSighting.LeftOutLabel);
+            world.NodeObjects!.SetLabels(node.Name, NodeObservation.LeftOutLabel);
         api.Pool("lan", $"{Address}-192.0.2.101");
         api.Service("web");
         await world.Until(async () => (await world.PlacesAsync()).Places.Count == 1);
-        api.Egress("billing", "namespaceSelector: {}, addresses: [192.0.2.101]");
-        await world.Until(async () => await world.PlaceOfAsync("192.0.2.101") is not null);
         var place = await PlaceAsync(world, Address);
         Assert.Equal(isIgnored, place.Node is not null);
-        Assert.Equal(!isIgnored, place.Reason.Contains($"{NodeSighting.LeftOutLabel}, and --ignore-exclude-lb is off", StringComparison.Ordinal));
+        Assert.Equal(!isIgnored, place.Reason.Contains($"{NodeObservation.LeftOutLabel}, and --ignore-exclude-lb is off", StringComparison.Ordinal));
     }, ignoresLabel: isIgnored);
 
     [Fact]
@@ -141,10 +139,9 @@ public sealed class AddressCandidatesTests
     private static void Play(Func<NetworkWorld, AddressApi, Task> act, int nodes = 3, bool ignoresLabel = false) => SimulatedLoop.Run(async time =>
     {
         var api = new AddressApi(time);
-        api.InstallEgresses(hasSchema: true);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = w => new KubernetesAddressObjects(api.Client, new NodeName("node-0000"), time, w.Troubles.Add),
+            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), time, w.Troubles.Add),
             NodeObjects = new NodeObjects(),
             IgnoresExcludeLabel = ignoresLabel,
         };

@@ -125,7 +125,7 @@ public sealed class AddressTakeoverTests
         var api = new AddressApi(time);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = w => new KubernetesAddressObjects(api.Client, new NodeName("node-0000"), time, w.Troubles.Add),
+            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-0000"), time, w.Troubles.Add),
         };
         for (var number = 0; number < 2; number++)
             world.Start(number);

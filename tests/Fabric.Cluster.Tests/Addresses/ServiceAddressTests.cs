@@ -201,7 +201,7 @@ public sealed class ServiceAddressTests
         var api = new AddressApi(time, hasPools);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = w => new KubernetesAddressObjects(api.Client, new NodeName("node-a"), time, w.Troubles.Add),
+            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), time, w.Troubles.Add),
         };
         world.Start(0);
         world.Start(1);

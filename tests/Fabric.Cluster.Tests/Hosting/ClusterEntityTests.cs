@@ -292,12 +292,12 @@ public sealed class ClusterEntityTests
         return events;
     }
 
-    private static LeaseSighting Lease(string node, long incarnation, int eventLevel) => new(
+    private static LeaseObservation Lease(string node, long incarnation, int eventLevel) => new(
         new NodeLeaseRecord(new NodeName(node), $"uid-{node}", incarnation, [], [], "1.0.0", eventLevel, NodeLeaseState.Up), LeaseLiveness.Live);
 
     private static NodeRef Node(string name) => new(new NodeName(name), $"uid-{name}");
 
-    private static async Task Observe(ClusterEntities entities, params LeaseSighting[] leases) =>
+    private static async Task Observe(ClusterEntities entities, params LeaseObservation[] leases) =>
         Assert.IsType<AskResult.Replied>(await entities.Membership.AskAsync(new Membership.Command.Observe([.. leases]), default));
 
     private static async Task Finalize(ClusterEntities entities) => Assert.IsType<AskResult.Replied>(

@@ -152,7 +152,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         await Until(time, async () => (await networks.ReadAsync(default)).State.Deleted.IsEmpty);
         await StopAsync(nodes.Where(n => n != nodes[1]), runs);
 
-        Task<AskResult> AskAsync(VirtualNetworks.Command command) => entities.Networks.AskAsync(command, default);
+        Task<AskResult> AskAsync(VirtualNetworks.Command command) => entities.Of(VirtualNetworks.Stream).AskAsync(command, default);
 
         async Task DoAsync(VirtualNetworks.Command command) => Assert.IsType<AskResult.Replied>(await AskAsync(command));
 

@@ -66,13 +66,13 @@ internal sealed class NetworkObjects
     private sealed class Follower(NetworkObjects objects) : INetworkObjects
     {
         private readonly ChangeSignal _work = new();
-        private ImmutableArray<NetworkSighting>? _seen;
+        private ImmutableArray<NetworkObservation>? _seen;
         private ImmutableSortedDictionary<string, NetworkAnswer> _answers = ImmutableSortedDictionary<string, NetworkAnswer>.Empty;
         private bool _runs;
 
         public ChangeSignal Changed { get; } = new();
 
-        public ImmutableArray<NetworkSighting>? Look() => _seen;
+        public ImmutableArray<NetworkObservation>? Look() => _seen;
 
         public void Answer(ImmutableSortedDictionary<string, NetworkAnswer> answers)
         {
@@ -104,7 +104,7 @@ internal sealed class NetworkObjects
         {
             if (!_runs || !objects.IsReachable)
                 return;
-            _seen = [.. objects._stored.Values.Select(s => new NetworkSighting(s.Name, s.Uid,
+            _seen = [.. objects._stored.Values.Select(s => new NetworkObservation(s.Name, s.Uid,
                 s.Version.ToString(CultureInfo.InvariantCulture), s.Generation, s.IsDeleted, s.Kept, s.Wish, s.Report?.Vni))];
             Changed.Raise();
             _work.Raise();

@@ -22,7 +22,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public NetworkObjects Objects { get; } = new();
 
     /// <summary>Makes what a holder follows address pools and Services with; null: nothing.</summary>
-    public Func<NetworkWorld, IAddressObjects>? FollowAddresses { get; init; }
+    public Func<NetworkWorld, SingletonTerm, IAddressObjects>? FollowAddresses { get; init; }
 
     /// <summary>Null: the cluster has no Node objects.</summary>
     public NodeObjects? NodeObjects { get; init; }
@@ -52,7 +52,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
         {
             Objects = NodeObjects,
             Networks = follow is null ? Objects.Follow : () => follow(this),
-            Addresses = FollowAddresses is null ? null : () => FollowAddresses(this),
+            Addresses = FollowAddresses is null ? null : term => FollowAddresses(this, term),
         };
         NodeObjects?.Put(node.Name);
         Nodes.Add(node);
@@ -67,20 +67,18 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
         await Until(() => Nodes.Any(n => n.IsHolder && n != holder));
     }
 
-    public Task<AskResult> AskAsync(VirtualNetworks.Command command) => Operator.Networks.AskAsync(command, default);
+    public Task<AskResult> AskAsync(VirtualNetworks.Command command) => Operator.Of(VirtualNetworks.Stream).AskAsync(command, default);
 
     public async Task DoAsync(VirtualNetworks.Command command) => Assert.IsType<AskResult.Replied>(await AskAsync(command));
 
-    public async Task<VirtualNetworks.State> StateAsync() =>
-        (await new ClusterFold<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id("test"), _store, ClusterEvents.Catalog, time)
-            .ReadAsync(default)).State;
+    public async Task<TState> ReadAsync<TState>(ClusterStream<TState> stream)
+        where TState : class => (await new ClusterFold<TState>(stream.Entity, stream.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
 
-    public async Task<ClusterAddresses.State> AddressesAsync() =>
-        (await new ClusterFold<ClusterAddresses.State>(new ClusterAddresses(), ClusterAddresses.Id("test"), _store, ClusterEvents.Catalog, time)
-            .ReadAsync(default)).State;
+    public Task<VirtualNetworks.State> StateAsync() => ReadAsync(VirtualNetworks.Stream);
 
-    public async Task<AddressPlaces.State> PlacesAsync() =>
-        (await new ClusterFold<AddressPlaces.State>(new AddressPlaces(), AddressPlaces.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
+    public Task<ClusterAddresses.State> AddressesAsync() => ReadAsync(ClusterAddresses.Stream);
+
+    public Task<AddressPlaces.State> PlacesAsync() => ReadAsync(AddressPlaces.Stream);
 
     /// <summary>The node that answers for an address; null: none does.</summary>
     public async Task<NodeName?> PlaceOfAsync(string address) =>
@@ -89,11 +87,8 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public async Task DrainAsync(NodeName node, bool isDrained) =>
         Assert.IsType<AskResult.Replied>(await Operator.Membership.AskAsync(new Membership.Command.Drain(node, isDrained, "by a test"), default));
 
-    public async Task TellAsync(AddressPlaces.Command command) => Assert.IsType<AskResult.Replied>(await Operator.AddressPlaces.AskAsync(command, default));
-
-    /// <summary>What the cluster's stream says of egress objects now, a sentence each.</summary>
-    public async Task<string> EgressAsync() => string.Join("; ", (await new ClusterFold<Egresses.State>(
-        new Egresses(), Egresses.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State.Objects.Values.Select(o => o.Describe()));
+    public async Task TellAsync(AddressPlaces.Command command) =>
+        Assert.IsType<AskResult.Replied>(await Operator.Of(AddressPlaces.Stream).AskAsync(command, default));
 
     public Task<List<EventEnvelope>> EventsAsync() => EventsAsync(VirtualNetworks.Id("test"));
 

@@ -8,8 +8,8 @@ namespace Fabric.Cluster.Tests;
 /// <summary>Node objects that a test makes and deletes; what followers see may be older than what a reading gives.</summary>
 internal sealed class NodeObjects : INodeObjects
 {
-    private ImmutableSortedDictionary<NodeName, NodeSighting> _stored = ImmutableSortedDictionary<NodeName, NodeSighting>.Empty;
-    private ImmutableSortedDictionary<NodeName, NodeSighting>? _seen;
+    private ImmutableSortedDictionary<NodeName, NodeObservation> _stored = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;
+    private ImmutableSortedDictionary<NodeName, NodeObservation>? _seen;
     private int _made;
 
     public ChangeSignal Changed { get; } = new();
@@ -28,7 +28,7 @@ internal sealed class NodeObjects : INodeObjects
     public void Put(NodeName node, params string[] podCidrs)
     {
         var uid = UidOf(node) ?? string.Create(CultureInfo.InvariantCulture, $"object-{++_made}");
-        Become(_stored.SetItem(node, new NodeSighting(node, uid, [.. podCidrs.Select(c => Cidr.Parse(c))])));
+        Become(_stored.SetItem(node, new NodeObservation(node, uid, [.. podCidrs.Select(c => Cidr.Parse(c))])));
     }
 
     /// <summary>The object comes to name these addresses.</summary>
@@ -41,7 +41,7 @@ internal sealed class NodeObjects : INodeObjects
 
     public void Delete(NodeName node) => Become(_stored.Remove(node));
 
-    public ImmutableSortedDictionary<NodeName, NodeSighting>? Look() => _seen;
+    public ImmutableSortedDictionary<NodeName, NodeObservation>? Look() => _seen;
 
     public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) =>
         Task.FromResult<bool?>(IsReachable ? UidOf(node) != objectUid : null);
@@ -67,7 +67,7 @@ internal sealed class NodeObjects : INodeObjects
         Changed.Raise();
     }
 
-    private void Become(ImmutableSortedDictionary<NodeName, NodeSighting> stored)
+    private void Become(ImmutableSortedDictionary<NodeName, NodeObservation> stored)
     {
         _stored = stored;
         if (IsHeard)

@@ -43,7 +43,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     public Func<INetworkObjects>? Networks { get; init; }
 
     /// <summary>Null outside Kubernetes.</summary>
-    public Func<IAddressObjects>? Addresses { get; init; }
+    public Func<SingletonTerm, IAddressObjects>? Addresses { get; init; }
 
     /// <summary>Null: nobody chooses who runs the singletons.</summary>
     public SingletonPlacement? Placement { get; init; }
@@ -65,8 +65,10 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
         Lease = new NodeLease(store, Identity, settings.LeaseDuration, time, Reports.Add) { Heard = Heard, Renewed = () => Renewals++ };
         var record = await Lease.AcquireAsync(_life.Token);
         var self = new SingletonLeaseRecord(Name, record.Uid, record.Incarnation);
-        _host = new SingletonHost(store, settings, self, () => Actors, time, Reports.Add, Objects is null ? null : () => Objects, Networks, Placement, Heard)
-        { AddressObjects = Addresses };
+        SingletonControllerFactory[] controllers =
+            [term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term))];
+        _host = new SingletonHost(store, settings, self, () => Actors, time, Reports.Add, controllers,
+            Objects is null ? null : () => Objects, Placement, Heard);
         await Task.WhenAll(
             KeepLeaseAsync(),
             _host.RunAsync(_role.Token),

@@ -88,10 +88,10 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
 
     private static string Kubectl(params string[] arguments) => SharedKubernetes.Server.Kubectl(arguments);
 
-    private void Answer(NetworkSighting seen, NetworkAnswer answer) => _objects!.Answer(
+    private void Answer(NetworkObservation seen, NetworkAnswer answer) => _objects!.Answer(
         ImmutableSortedDictionary.Create<string, NetworkAnswer>(StringComparer.Ordinal).Add(seen.ObjectUid, answer));
 
-    private async Task<NetworkSighting?> Until(Func<NetworkSighting?, bool> isTrue)
+    private async Task<NetworkObservation?> Until(Func<NetworkObservation?, bool> isTrue)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (true)

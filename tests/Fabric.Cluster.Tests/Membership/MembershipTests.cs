@@ -215,7 +215,7 @@ public sealed class MembershipTests
     [Fact]
     public void More_nodes_than_one_commit_takes_come_in_several()
     {
-        LeaseSighting[] all = [.. Enumerable.Range(0, 1_500).Select(i => See($"n{i}"))];
+        LeaseObservation[] all = [.. Enumerable.Range(0, 1_500).Select(i => See($"n{i}"))];
         Assert.Equal(Membership.MaxEventsPerCommit, Observe(all).Count);
         Observe(all);
         Observe(all);
@@ -232,7 +232,7 @@ public sealed class MembershipTests
         var draw = new Draw((ulong)seed);
         for (var step = 0; step < 2_000; step++)
         {
-            LeaseSighting[] seen =
+            LeaseObservation[] seen =
             [
                 .. Enumerable.Range(0, 6).Where(_ => draw.Next(4) > 0).Select(i => See($"n{i}", $"u{draw.Next(8)}",
                     draw.Next(4), (LeaseLiveness)draw.Next(3), (NodeLeaseState)Math.Max(0, draw.Next(8) - 5))),
@@ -256,7 +256,7 @@ public sealed class MembershipTests
 
     private MemberState StateOf(string node) => _state.Members[new NodeName(node)].State;
 
-    private List<string> Observe(params LeaseSighting[] leases) => Do(new Membership.Command.Observe([.. leases]));
+    private List<string> Observe(params LeaseObservation[] leases) => Do(new Membership.Command.Observe([.. leases]));
 
     private List<string> Do(ICommand command)
     {
@@ -285,7 +285,7 @@ public sealed class MembershipTests
 
     private static NodeRef Ref(string node) => new(new NodeName(node), $"uid-{node}");
 
-    private static LeaseSighting See(string node, string? uid = null, long incarnation = 1,
+    private static LeaseObservation See(string node, string? uid = null, long incarnation = 1,
         LeaseLiveness liveness = LeaseLiveness.Live, NodeLeaseState says = NodeLeaseState.Up) => new(
         new NodeLeaseRecord(new NodeName(node), uid ?? $"uid-{node}", incarnation, [IpAddress.Parse("192.0.2.1")],
             [IpAddress.Parse("192.0.2.1")], "0.1.0", 1, says), liveness);

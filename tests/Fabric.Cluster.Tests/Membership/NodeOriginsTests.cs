@@ -17,7 +17,7 @@ public sealed class NodeOriginsTests
         var vtep = IpAddress.Parse("192.0.2.1");
         var lease = new NodeLeaseRecord(Node, "uid-a", 1, [vtep], [vtep], "1.0.0", ClusterEvents.Catalog.Level, NodeLeaseState.Up, "object-a");
 
-        await AskAsync(entities.Membership, new Membership.Command.Observe([new LeaseSighting(lease, LeaseLiveness.Live)]));
+        await AskAsync(entities.Membership, new Membership.Command.Observe([new LeaseObservation(lease, LeaseLiveness.Live)]));
         await AskAsync(mesh, new VtepMesh.Command.Open("test", new Vni(1), OverlayKind.Vxlan, 4789));
         await AskAsync(mesh, new VtepMesh.Command.Sync(
             [new MeshMember(Node, "uid-a", MemberState.Up, "", [vtep], [Cidr.Parse("10.244.0.0/24")])], 1));

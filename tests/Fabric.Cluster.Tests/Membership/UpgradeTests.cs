@@ -105,7 +105,7 @@ public sealed class UpgradeTests
         {
             var draw = new Draw((ulong)seed);
             _state = Entity.Initial;
-            var leases = new Dictionary<string, LeaseSighting>();
+            var leases = new Dictionary<string, LeaseObservation>();
             for (var step = 0; step < 60; step++)
             {
                 var node = $"{(char)('a' + draw.Next(4))}";
@@ -194,7 +194,7 @@ public sealed class UpgradeTests
             await Task.Delay(TimeSpan.FromMilliseconds(10), time);
     }
 
-    private List<string> Observe(params LeaseSighting[] leases) => Do(new Membership.Command.Observe([.. leases]));
+    private List<string> Observe(params LeaseObservation[] leases) => Do(new Membership.Command.Observe([.. leases]));
 
     private List<string> Do(ICommand command)
     {
@@ -206,7 +206,7 @@ public sealed class UpgradeTests
 
     private static Membership.Command.FinalizeUpgrade Finalize(int level) => new(new NodeName("a"), level, "a test");
 
-    private static LeaseSighting See(string node, int level, long incarnation = 1, LeaseLiveness liveness = LeaseLiveness.Live,
+    private static LeaseObservation See(string node, int level, long incarnation = 1, LeaseLiveness liveness = LeaseLiveness.Live,
         NodeLeaseState says = NodeLeaseState.Up) => new(
         new NodeLeaseRecord(new NodeName(node), $"uid-{node}", incarnation, [], [], level == Last ? "0.9.1" : "1.0.0", level, says), liveness);
 }

@@ -72,10 +72,10 @@ public sealed class MeshFollowerTests
         var host = new Tunnels(journal, fold, time);
         var mesh = ClusterActors.Start(store, time, "node-1").Mesh(s_mesh);
         await mesh.AskAsync(new VtepMesh.Command.Open(VtepMesh.DefaultNetwork, new Vni(1), OverlayKind.Vxlan, 4789), default);
-        var follower = new MeshFollower(node, host, fold, new FollowContext(
-            store, node.Streams.Catalog, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log));
+        var follower = new MeshFollower(node, host, fold, log);
+        var context = new FollowContext(store, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log);
         using var ending = new CancellationTokenSource();
-        Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(ending.Token)];
+        Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(context, ending.Token)];
         await act(host, mesh, time);
         ending.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(work));

@@ -37,7 +37,7 @@ public sealed class LaggingOperatorTests
     {
         var lease = new NodeLeaseRecord(Old, "uid-old", 1, [], [], "1.0.0", FormatLevel.First, NodeLeaseState.Up);
         await ClusterActors.Start(store, time, Old.Value, cluster: "fabric").Membership.AskAsync(
-            new Membership.Command.Observe([new LeaseSighting(lease, LeaseLiveness.Live)]), CancellationToken.None);
+            new Membership.Command.Observe([new LeaseObservation(lease, LeaseLiveness.Live)]), CancellationToken.None);
     }
 
     private static ClusterOperations Operations(IClusterStore store, TimeProvider time)

@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
 
@@ -11,13 +11,14 @@ namespace Fabric.Simulation;
 internal sealed class SimulatedCluster
 {
     private readonly SimulationRun _run;
-    private readonly Func<SimulatedProcess, bool, IKubernetesPart>? _kubernetes;
+    private readonly Action<SimulatedProcess, IServiceCollection, bool>? _kubernetes;
     private readonly AddressLedger _addresses;
 
     /// <param name="size">How many machines there are.</param>
     /// <param name="oldVersions">How many of them begin with a version that does not know the newest events.</param>
     /// <param name="kubernetes">See <see cref="SimulatedKubernetes.Open"/>. Null: there is none.</param>
-    public SimulatedCluster(SimulationRun run, int size, int oldVersions, ClusterShape shape, Func<SimulatedProcess, bool, IKubernetesPart>? kubernetes = null)
+    public SimulatedCluster(SimulationRun run, int size, int oldVersions, ClusterShape shape,
+        Action<SimulatedProcess, IServiceCollection, bool>? kubernetes = null)
     {
         (_run, _kubernetes, _addresses) = (run, kubernetes, new AddressLedger(run));
         Shape = shape;
@@ -81,7 +82,7 @@ internal sealed class SimulatedCluster
             HoldsAddresses = Shape.HoldsAddresses,
             Drift = Shape.Drift * (2 * _run.Random.NextDouble() - 1),
             Store = process => Store.Connect(process, name),
-            Kubernetes = _kubernetes is { } kubernetes ? process => kubernetes(process, ReferenceEquals(machine.Streams, Newest)) : null,
+            Kubernetes = _kubernetes is { } kubernetes ? (process, services) => kubernetes(process, services, ReferenceEquals(machine.Streams, Newest)) : null,
             Options = new MachineSpec().Options with
             {
                 ClusterCidrs = Shape.ClusterCidrs, NodePrefixLength = ClusterShape.NodePrefixLength,

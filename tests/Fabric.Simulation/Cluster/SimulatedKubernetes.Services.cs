@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.KubernetesApi;
 
 namespace Fabric.Simulation;
@@ -53,27 +51,4 @@ internal sealed partial class SimulatedKubernetes
     private ImmutableSortedDictionary<string, string> ShownByService() => _state.List(Services, new ListOptions()).Items.ToImmutableSortedDictionary(
         s => s["metadata"]!["name"]!.ToString(),
         s => string.Join(',', (s["status"]?["loadBalancer"]?["ingress"]?.AsArray() ?? []).Select(i => i!["ip"])), StringComparer.Ordinal);
-
-    /// <summary>The last release, which knows nothing of such addresses.</summary>
-    private sealed class NoAddresses : IAddressObjects
-    {
-        public ChangeSignal Changed { get; } = new();
-
-        public AddressSightings? Look() => null;
-
-        public void Answer(AddressAnswers answers)
-        {
-        }
-
-        public async Task RunAsync(CancellationToken cancellationToken)
-        {
-            try
-            {
-                await Changed.WaitAsync(Changed.Count, cancellationToken);
-            }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-            {
-            }
-        }
-    }
 }

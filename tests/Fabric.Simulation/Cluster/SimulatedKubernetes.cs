@@ -7,6 +7,7 @@ using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
 
@@ -36,7 +37,7 @@ internal sealed partial class SimulatedKubernetes
     public bool IsDown { get; set; }
 
     /// <param name="hasAddresses">Whether the agent's release gives addresses to Services.</param>
-    public IKubernetesPart Open(SimulatedProcess process, bool hasAddresses)
+    public void Open(SimulatedProcess process, IServiceCollection services, bool hasAddresses)
     {
         var random = process.Loop.Random.Fork();
         var client = new SimulatedKubernetesApi(_state)
@@ -45,7 +46,10 @@ internal sealed partial class SimulatedKubernetes
             After = (request, cancellationToken) => PassAsync(process, random, request, isSurelyUndone: false, _answerLost, cancellationToken),
         };
         _clients.Add(client);
-        return new Part(this, client, process, hasAddresses);
+        services.AddSingleton<IKubernetesApi>(client).AddSingleton<IKubernetesPart>(new Part(this, process))
+            .AddSingleton<Func<INetworkObjects>>(() => new KubernetesNetworkObjects(client, process.Time, process.Note));
+        if (!hasAddresses)
+            services.AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => (IAddressObjects?)null);
     }
 
     public void Break() => _isBroken = true;
@@ -90,7 +94,7 @@ internal sealed partial class SimulatedKubernetes
     }
 
     /// <summary>Nobody watches Node objects here: machines come and go by their leases.</summary>
-    private sealed class Part(SimulatedKubernetes server, IKubernetesApi api, SimulatedProcess process, bool hasAddresses) : IKubernetesPart, INodeObjects
+    private sealed class Part(SimulatedKubernetes server, SimulatedProcess process) : IKubernetesPart, INodeObjects
     {
         public ChangeSignal Changed { get; } = new();
 
@@ -101,12 +105,7 @@ internal sealed partial class SimulatedKubernetes
 
         public INodeObjects FollowNodes() => this;
 
-        public INetworkObjects FollowNetworks() => new KubernetesNetworkObjects(api, process.Time, process.Note);
-
-        public IAddressObjects FollowAddresses() =>
-            hasAddresses ? new KubernetesAddressObjects(api, new NodeName(process.Name), process.Time, process.Note) : new NoAddresses();
-
-        public ImmutableSortedDictionary<NodeName, NodeSighting>? Look() => null;
+        public ImmutableSortedDictionary<NodeName, NodeObservation>? Look() => null;
 
         public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) => Task.FromResult<bool?>(null);
 

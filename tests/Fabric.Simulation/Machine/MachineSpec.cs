@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Fabric.Node.Options;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Simulation;
@@ -24,8 +24,8 @@ internal sealed record MachineSpec
     /// <summary>The cluster store as a process of this machine reaches it; null for a machine that is alone.</summary>
     public Func<SimulatedProcess, IClusterStore>? Store { get; init; }
 
-    /// <summary>The Kubernetes API as a process of this machine reaches it; null outside Kubernetes.</summary>
-    public Func<SimulatedProcess, IKubernetesPart>? Kubernetes { get; init; }
+    /// <summary>Registers the Kubernetes API as a process of this machine reaches it; null outside Kubernetes.</summary>
+    public Action<SimulatedProcess, IServiceCollection>? Kubernetes { get; init; }
 
     /// <summary>Whether its agent answers for the cluster's addresses.</summary>
     public bool HoldsAddresses { get; init; }

@@ -10,6 +10,7 @@ using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 using Fabric.Node.CniSpec;
 using Fabric.Node.Options;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
 
@@ -22,6 +23,7 @@ internal sealed class SimulatedNode : ICniExecutor
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<TaskCompletionSource<CniResultFrame?>> _calls = [];
     private readonly List<SimulatedSandbox> _sandboxes = [];
+    private ClusterPlaces? _places;
 
     public SimulatedNode(SimulationRun run, SimulatedMachine machine, long incarnation, TimeSpan clockOffset, DiskFaults faults)
     {
@@ -113,7 +115,7 @@ internal sealed class SimulatedNode : ICniExecutor
                 _machine.Spec.Store is null ? null : () => _machine.IsBootConfirmed);
             Core = core;
             if (_machine.Spec.Store is { } store)
-                await TakePartAsync(core, store);
+                await TakePartAsync(core, node, log, store);
             else
                 await core.RunAsync(null, () => _ = Process.Run(() => AdoptAsync(core)), _stopping.Token);
             await core.StopAsync("asked to");
@@ -132,11 +134,17 @@ internal sealed class SimulatedNode : ICniExecutor
     }
 
     // As the agent does it, around the same two.
-    private async Task TakePartAsync(NodeCore core, Func<SimulatedProcess, IClusterStore> store)
+    private async Task TakePartAsync(NodeCore core, NodeParameters node, AgentLog log, Func<SimulatedProcess, IClusterStore> store)
     {
-        Cluster = core.LinkTo(
-            () => store(Process), _machine.RaiseIncarnation, _machine.Spec.Kubernetes?.Invoke(Process), () => _machine.IsBootConfirmed = true,
-            Placement, Heard);
+        var kubernetes = _machine.Spec.Kubernetes;
+        var registered = new ServiceCollection().AddSingleton(core).AddSingleton(core.Fold).AddSingleton(node.Options).AddSingleton(log)
+            .AddSingleton<TimeProvider>(Process.Time).AddSingleton<ISwitch>(Switch).AddSingleton<IMachineProbe>(Probe)
+            .AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(Placement).AddSingleton(Heard)
+            .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
+            .AddCluster().AddAddresses((_, _) => { }).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync));
+        kubernetes?.Invoke(Process, registered);
+        await using var services = registered.BuildServiceProvider();
+        (Cluster, _places) = (services.GetRequiredService<ClusterLink>(), services.GetRequiredService<ClusterPlaces>());
         using var term = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         var recovered = new TaskCompletionSource();
         await using var ended = term.Token.UnsafeRegister(_ => recovered.TrySetCanceled(term.Token), null);
@@ -152,11 +160,8 @@ internal sealed class SimulatedNode : ICniExecutor
         async Task HoldAddressesAsync()
         {
             await recovered.Task;
-            var (self, log) = (new NodeName(_machine.Spec.Name), new AgentLog(new TraceLogger(Process, _machine.Excuses)));
-            var places = new ClusterPlaces(Cluster, () => IsAlone, AskAgentAsync);
-            var watch = new AddressWatch(self, places, Probe, () => Switch.IsConnected, core.Fold, Process.Time, log);
             if (_machine.Spec.HoldsAddresses)
-                await new AddressKeeper(self, places, Addresses, watch, Process.Time, log).RunAsync(term.Token);
+                await services.GetRequiredService<AddressKeeper>().RunAsync(term.Token);
             else
                 await Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, term.Token);
         }
@@ -168,8 +173,8 @@ internal sealed class SimulatedNode : ICniExecutor
         try
         {
             await Task.Delay(_run.Random.UpTo(TimeSpan.FromMilliseconds(5)), Process.Time, cancellationToken);
-            if (_machine.Spec.Network.FindAgent(node, _machine)?.Cluster is { } other)
-                return KnownPlaces.Parse((other.KnownPlaces ?? new KnownPlaces(0, null)).ToJson(after));
+            if (_machine.Spec.Network.FindAgent(node, _machine)?._places is { } other)
+                return KnownPlaces.Parse(other.Known.ToJson(after));
             await Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.Cluster.Kubernetes;
 
-/// <summary>Writes to AddressPools, Services and EgressAddresses until they match their answers, and leaves matching ones alone.</summary>
+/// <summary>Writes to AddressPools and the objects with claims until they match their answers, and leaves matching ones alone.</summary>
 /// <remarks>
 /// Each write applies only to the version that was read. After a conflict the watch brings the newer one, and with it a new answer. Used on one loop.
 /// </remarks>
@@ -32,11 +33,11 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     private sealed record Trouble(string Text, long Since, bool IsSaid);
 
     /// <returns>The time until something is left to write; null if only a new answer leads to the next write.</returns>
-    public async Task<TimeSpan?> WriteAsync(IEnumerable<AddressPoolObject> pools, IEnumerable<EgressAddressObject> egresses,
-        ImmutableArray<ClaimSighting> claims, AddressAnswers answers, CancellationToken cancellationToken)
+    public async Task<TimeSpan?> WriteAsync(
+        IEnumerable<AddressPoolObject> pools, ImmutableArray<ClaimObject> claims, AddressAnswers answers, CancellationToken cancellationToken)
     {
-        Forget(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. claims.Select(s => s.Ref.Uid)]);
-        Forget(_troubles, [.. claims.Select(s => s.Ref.Uid)]);
+        Forget(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. claims.Select(c => c.Claim.Ref.Uid)]);
+        Forget(_troubles, [.. claims.Select(c => c.Claim.Ref.Uid)]);
         TimeSpan? next = null;
         string? fault = null;
         try
@@ -47,21 +48,13 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
                     await TryAsync(pool.Metadata.Uid!, pool.Metadata.ResourceVersion!, answer, status, patch => api.PatchAsync(
                         AddressPoolObject.Resource, null, pool.Metadata.Name!, patch, "status", cancellationToken));
             }
-            foreach (var egress in egresses)
-            {
-                if (answers.Egresses.GetValueOrDefault(egress.Metadata.Uid!) is { } answer && AddressStatus.Of(egress, answer, time.GetUtcNow()) is { } status)
-                    await TryAsync(egress.Metadata.Uid!, egress.Metadata.ResourceVersion!, status, status, patch => api.PatchAsync(
-                        EgressAddressObject.Resource, null, egress.Metadata.Name!, patch, "status", cancellationToken));
-            }
-            foreach (var claim in claims)
+            foreach (var (claim, apiVersion, statusFor, patchAsync) in claims)
             {
                 if (answers.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } answer)
                     continue;
-                if (claim.Egress is null && answer.Addresses is { } addresses && !addresses.SequenceEqual(claim.Shown))
-                    await TryAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, string.Join(',', addresses),
-                        AddressStatus.Of(claim.Ref.ResourceVersion, addresses), patch =>
-                        api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", cancellationToken));
-                next = Sooner(next, await SayAsync(claim, answer.Trouble, cancellationToken));
+                if (statusFor(answer, answers) is { } status)
+                    await TryAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, status, status, patch => patchAsync(patch, cancellationToken));
+                next = Sooner(next, await SayAsync(claim, apiVersion, answer.Trouble, cancellationToken));
             }
             _backoff.Reset();
         }
@@ -75,7 +68,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         _fault = fault;
         return next;
 
-        async Task TryAsync<T>(string uid, string version, object answer, string content, Func<ApiPatch, Task<T>> patch)
+        async Task TryAsync(string uid, string version, object answer, string content, Func<ApiPatch, Task> patch)
         {
             if (_attempts.GetValueOrDefault(uid) is { } before && before.Version == version && before.Answer.Equals(answer))
             {
@@ -106,7 +99,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     }
 
     /// <summary>Says by an Event why an object lacks an address, once it has lacked it for a while.</summary>
-    private async Task<TimeSpan?> SayAsync(ClaimSighting claim, string? text, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> SayAsync(AddressClaim claim, string apiVersion, string? text, CancellationToken cancellationToken)
     {
         var uid = claim.Ref.Uid;
         if (text is null)
@@ -120,9 +113,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             return null;
         if (PendingFor - time.GetElapsedTime(trouble.Since) is var left && left > TimeSpan.Zero)
             return left;
-        var about = claim.Egress is null
-            ? new InvolvedObject(ServiceObject.Resource.ApiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace, uid)
-            : new InvolvedObject(EgressAddressObject.Resource.ApiVersion, claim.Ref.Kind, claim.Ref.Name, null, uid);
+        var about = new InvolvedObject(apiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, uid);
         try
         {
             await FaultEvent.WriteAsync(api, node, about, Pending, text, time.GetUtcNow(), cancellationToken);
@@ -141,6 +132,4 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         foreach (var uid in what.Keys.Where(uid => !present.Contains(uid)).ToList())
             what.Remove(uid);
     }
-
-    private static TimeSpan? Sooner(TimeSpan? a, TimeSpan? b) => a is null || b < a ? b ?? a : a;
 }

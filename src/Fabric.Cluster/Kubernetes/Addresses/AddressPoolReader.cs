@@ -17,7 +17,7 @@ internal static class AddressPoolReader
         (Cidr.Parse("ff00::/8"), "multicast"),
     ];
 
-    public static PoolSighting Read(AddressPoolObject pool)
+    public static PoolObservation Read(AddressPoolObject pool)
     {
         var meta = pool.Metadata;
         var (ranges, fault) = (ImmutableArray<AddressRange>.Empty, (string?)null);
@@ -33,7 +33,7 @@ internal static class AddressPoolReader
         {
             fault = e.Message;
         }
-        return new PoolSighting(new ObjectRef(AddressPoolObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!),
+        return new PoolObservation(new ObjectRef(AddressPoolObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!),
             meta.Generation ?? 0, meta.CreationTimestamp ?? default, ranges, fault)
         {
             NodeSelector = nodes,
@@ -41,11 +41,7 @@ internal static class AddressPoolReader
         };
     }
 
-    /// <summary>Whether a pool is for an EgressAddress. One that names Services and no EgressAddresses is not.</summary>
-    public static bool IsForEgress(AddressPoolObject pool, ObjectMeta egress) =>
-        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Labels) : !NamesServices(pool);
-
-    private static bool NamesServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
+    public static bool NamesServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
 
     /// <summary>Whether a pool is for a Service. One that names EgressAddresses and no Services is not.</summary>
     public static bool IsFor(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || NamesServices(pool))

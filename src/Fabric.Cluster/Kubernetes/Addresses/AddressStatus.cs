@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster.Kubernetes;
 
-/// <summary>The statuses of AddressPools, EgressAddresses and Services as merge patches, each for the version that was read.</summary>
+/// <summary>The statuses of AddressPools and Services as merge patches, each for the version that was read.</summary>
 internal static class AddressStatus
 {
     private const string Ready = "Ready";
@@ -28,26 +28,8 @@ internal static class AddressStatus
             });
     }
 
-    /// <inheritdoc cref="Of(AddressPoolObject, PoolReport, DateTimeOffset)"/>
-    public static string? Of(EgressAddressObject egress, EgressReport report, DateTimeOffset now)
-    {
-        if (report.Generation != egress.Metadata.Generation)
-            return null;
-        var old = egress.Status ?? new EgressAddressStatus();
-        var (conditions, isSame) = Conditions(old.Conditions ?? [], report.IsReady, report.Reason, report.Message, now);
-        var (addresses, node) = (report.Addresses.Select(a => a.ToString()).ToArray(), string.Join(',', report.Nodes));
-        return isSame && old.ObservedGeneration == report.Generation && (old.Addresses ?? []).SequenceEqual(addresses) && (old.Node ?? "") == node ? null
-            : Text(egress.Metadata.ResourceVersion!, new JsonObject
-            {
-                ["observedGeneration"] = report.Generation,
-                ["addresses"] = new JsonArray([.. addresses.Select(a => JsonValue.Create(a))]),
-                ["node"] = node,
-                ["conditions"] = conditions,
-            });
-    }
-
     /// <summary>All conditions with a new <see cref="Ready"/>, and whether that says what the old one did.</summary>
-    private static (JsonArray All, bool IsSame) Conditions(
+    public static (JsonArray All, bool IsSame) Conditions(
         ImmutableArray<ObjectCondition> old, bool isReady, string reason, string message, DateTimeOffset now)
     {
         var (was, status) = (old.FirstOrDefault(c => c.Type == Ready), isReady ? "True" : "False");
@@ -76,7 +58,7 @@ internal static class AddressStatus
         return node;
     }
 
-    private static string Text(string resourceVersion, JsonObject status) => new JsonObject
+    public static string Text(string resourceVersion, JsonObject status) => new JsonObject
     {
         ["metadata"] = new JsonObject { ["resourceVersion"] = resourceVersion }, ["status"] = status,
     }.ToJsonString();

@@ -33,9 +33,6 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Actio
 
     public ChangeSignal Changed => _slices.Changed;
 
-    /// <summary>Another object whenever <see cref="Of"/> may give something else.</summary>
-    public object Version => _slices.Objects;
-
     /// <summary>Whether all have been read. The first call has them read.</summary>
     public bool AreKnown()
     {

@@ -27,14 +27,14 @@ internal static class ServiceAskReader
     private static readonly string[] s_pools = ["metallb.io/address-pool", "metallb.universe.tf/address-pool"];
 
     /// <returns>Null if the Service neither asks for an address nor shows one. The pools are not known here.</returns>
-    public static ClaimSighting? Read(ServiceObject service)
+    public static AddressClaim? Read(ServiceObject service)
     {
         var (meta, spec, ingress) = (service.Metadata, service.Spec, service.Status?.LoadBalancer?.Ingress ?? []);
         var asks = spec?.Type == Balanced && spec.LoadBalancerClass is null or "" or Class;
         if (!asks && ingress.IsEmpty)
             return null;
         var addresses = ingress.Select(i => Parse(i.Ip)).ToList();
-        var sighting = new ClaimSighting(
+        var claim = new AddressClaim(
             new ObjectRef(ServiceObject.Resource.Kind, meta.Namespace!, meta.Name!, meta.Uid!, meta.ResourceVersion!),
             asks ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
             [.. addresses.OfType<IpAddress>()], [])
@@ -46,10 +46,10 @@ internal static class ServiceAskReader
             Backends = spec?.Selector is { Count: > 0 } selector ? $"{meta.Namespace}/{string.Join(',', selector.Select(l => $"{l.Key}={l.Value}"))}" : null,
             RequestedPool = First(meta, s_pools)?.Value,
         };
-        return asks ? Wish(sighting, meta, spec!) : sighting;
+        return asks ? Wish(claim, meta, spec!) : claim;
     }
 
-    private static ClaimSighting Wish(ClaimSighting sighting, ObjectMeta meta, ServiceSpec spec)
+    private static AddressClaim Wish(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
     {
         var annotation = First(meta, s_addresses);
         var (field, text) = annotation is var (name, value) ? ($"the annotation {name}", value) : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");
@@ -58,17 +58,17 @@ internal static class ServiceAskReader
         if (isKubeVip && text.Split(',', StringSplitOptions.TrimEntries).All(part => Parse(part)?.Bits == 0))
             (isKubeVip, text) = (false, "");
         if ((First(meta, s_sharingKeys)?.Value ?? (isKubeVip ? KubeVipAddresses : null)) is { } key)
-            sighting = sighting with { Sharing = new AddressSharing(key, sighting.Ports) };
+            claim = claim with { Sharing = new AddressSharing(key, claim.Ports) };
         var wished = ImmutableArray.CreateBuilder<IpAddress>();
         foreach (var part in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             if (Parse(part) is not { } address || wished.Any(w => w.IsV6 == address.IsV6))
-                return sighting with { Fault = $"{field} must be an address, or one of each family, not '{Short(text)}'" };
-            if (!sighting.Families.Contains(address.IsV6))
-                return sighting with { Fault = $"{field} asks for {address}, but the Service has no {address.Family} ClusterIP" };
+                return claim with { Fault = $"{field} must be an address, or one of each family, not '{Short(text)}'" };
+            if (!claim.Families.Contains(address.IsV6))
+                return claim with { Fault = $"{field} asks for {address}, but the Service has no {address.Family} ClusterIP" };
             wished.Add(address);
         }
-        return sighting with { Wished = wished.ToImmutable() };
+        return claim with { Wished = wished.ToImmutable() };
     }
 
     private static (string Name, string Value)? First(ObjectMeta meta, string[] annotations)

@@ -9,7 +9,7 @@ public sealed class AllNetworkObjects(ImmutableArray<INetworkObjects> kinds) : I
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>Null until all kinds have been read.</summary>
-    public ImmutableArray<NetworkSighting>? Look()
+    public ImmutableArray<NetworkObservation>? Look()
     {
         var all = kinds.Select(k => k.Look()).ToArray();
         return Array.Exists(all, k => k is null) ? null : [.. all.SelectMany(k => k!.Value)];
@@ -22,21 +22,5 @@ public sealed class AllNetworkObjects(ImmutableArray<INetworkObjects> kinds) : I
     }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
-        Task.WhenAll(kinds.SelectMany(k => (Task[])[k.RunAsync(cancellationToken), PassOnAsync(k.Changed, cancellationToken)]));
-
-    private async Task PassOnAsync(ChangeSignal changed, CancellationToken cancellationToken)
-    {
-        try
-        {
-            while (true)
-            {
-                var seen = changed.Count;
-                Changed.Raise();
-                await changed.WaitAsync(seen, cancellationToken);
-            }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-        }
-    }
+        Task.WhenAll(kinds.SelectMany(k => (Task[])[k.RunAsync(cancellationToken), k.Changed.ForwardAsync(Changed, cancellationToken)]));
 }

@@ -13,7 +13,7 @@ public abstract class FollowedNetworkObjects<T> : INetworkObjects
     private readonly ChangeSignal _answered = new();
     private ImmutableSortedDictionary<string, NetworkAnswer> _answers = ImmutableSortedDictionary<string, NetworkAnswer>.Empty;
     private ImmutableSortedDictionary<ObjectKey, T>? _taken;
-    private ImmutableArray<NetworkSighting> _sightings = [];
+    private ImmutableArray<NetworkObservation> _observations = [];
 
     /// <param name="report">Receives a sentence about a failure, once for as long as it lasts.</param>
     /// <param name="mayLackKind">Whether a cluster without the kind is no failure.</param>
@@ -31,14 +31,14 @@ public abstract class FollowedNetworkObjects<T> : INetworkObjects
 
     protected Informer<T, T> Objects { get; }
 
-    public virtual ImmutableArray<NetworkSighting>? Look()
+    public virtual ImmutableArray<NetworkObservation>? Look()
     {
         if (!ReferenceEquals(_taken, Objects.Objects))
         {
             _taken = Objects.Objects;
-            _sightings = [.. _taken.Values.Select(Sighting)];
+            _observations = [.. _taken.Values.Select(Observe)];
         }
-        return _sightings;
+        return _observations;
     }
 
     public void Answer(ImmutableSortedDictionary<string, NetworkAnswer> answers)
@@ -59,7 +59,7 @@ public abstract class FollowedNetworkObjects<T> : INetworkObjects
     }
 
     /// <summary>What an object asks the cluster for.</summary>
-    protected abstract NetworkSighting Sighting(T stored);
+    protected abstract NetworkObservation Observe(T stored);
 
     /// <summary>Writes into the objects what became of them.</summary>
     /// <param name="answers">By the objects' uids.</param>

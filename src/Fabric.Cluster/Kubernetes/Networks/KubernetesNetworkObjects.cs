@@ -10,14 +10,14 @@ public sealed class KubernetesNetworkObjects(IKubernetesApi api, TimeProvider ti
 {
     private readonly NetworkObjectWriter _writer = new(api, time, report);
 
-    public override ImmutableArray<NetworkSighting>? Look() => Objects.HasSynced ? base.Look() : null;
+    public override ImmutableArray<NetworkObservation>? Look() => Objects.HasSynced ? base.Look() : null;
 
     protected override async Task<(TimeSpan? Next, bool IsInTrouble)> WriteAsync(
         IEnumerable<NetworkObject> objects, ImmutableSortedDictionary<string, NetworkAnswer> answers, CancellationToken cancellationToken) =>
         (await _writer.WriteAsync(objects, answers, cancellationToken), _writer.IsInTrouble);
 
     // Names of objects are DNS names (RFC 1123), which are valid names of networks.
-    protected override NetworkSighting Sighting(NetworkObject stored) => new(
+    protected override NetworkObservation Observe(NetworkObject stored) => new(
         new NetworkName(stored.Metadata.Name!),
         stored.Metadata.Uid!,
         stored.Metadata.ResourceVersion!,

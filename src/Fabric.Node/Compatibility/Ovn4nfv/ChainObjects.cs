@@ -19,7 +19,7 @@ public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName 
 
     public ChangeSignal Changed => _chains.Changed;
 
-    public ImmutableArray<NetworkSighting>? Look() => [];
+    public ImmutableArray<NetworkObservation>? Look() => [];
 
     public void Answer(ImmutableSortedDictionary<string, NetworkAnswer> answers)
     {

@@ -1,11 +1,11 @@
 using Fabric.Cluster;
+using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
-using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -20,11 +20,15 @@ internal static class Ovn4nfvFeature
             var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
             var networks = s.Make<ProviderNetworks>(options.NodeName, new UplinkPorts(() => ovs.IsConnected ? ovs.Database : null, options.Bridge.Value));
             s.GetRequiredService<NetworkKeeper>().UplinkOf = networks.UplinkOf;
-            var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
-            s.GetRequiredService<KubernetesLink>().FollowOtherNetworks = () => Ovn4nfvKind.All.Select(kind => kind.IsNetwork
-                ? new Ovn4nfvNetworkObjects(api, kind, options.NodeName, time, log.Warn)
-                : (INetworkObjects)new ChainObjects(api, kind, options.NodeName, time, log.Warn));
             return networks;
+        })
+        .AddSingleton<Func<INetworkObjects>>(s => () =>
+        {
+            var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+            var node = s.GetRequiredService<NodeOptions>().NodeName;
+            return new AllNetworkObjects([.. Ovn4nfvKind.All.Select(kind => kind.IsNetwork
+                ? new Ovn4nfvNetworkObjects(api, kind, node, time, log.Warn)
+                : (INetworkObjects)new ChainObjects(api, kind, node, time, log.Warn))]);
         })
         .AddPart(s =>
         {

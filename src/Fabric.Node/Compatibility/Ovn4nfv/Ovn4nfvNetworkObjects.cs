@@ -28,10 +28,10 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
         return isDone ? (null, false) : (RetryAfter, true);
     }
 
-    protected override NetworkSighting Sighting(Ovn4nfvObject stored)
+    protected override NetworkObservation Observe(Ovn4nfvObject stored)
     {
         var (name, wish) = Ovn4nfvSpecReader.Read(stored);
-        return new NetworkSighting(
+        return new NetworkObservation(
             name,
             stored.Metadata.Uid!,
             stored.Metadata.ResourceVersion!,

@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 /// <param name="IsDeleted">Somebody has deleted it, and it stays until its finalizers are gone.</param>
 /// <param name="IsKept">It has Fabric's finalizer, so no deletion goes unseen.</param>
 /// <param name="ShownVni">The VNI in its status: that network is this object's.</param>
-public sealed record NetworkSighting(
+public sealed record NetworkObservation(
     NetworkName Name,
     string ObjectUid,
     string ResourceVersion,

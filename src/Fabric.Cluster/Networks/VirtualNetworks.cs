@@ -21,6 +21,8 @@ public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
     /// <summary>VNIs that nobody asked for begin here; those below are for operators to choose.</summary>
     public const uint FirstVni = 4_096;
 
+    public static ClusterStream<State> Stream { get; } = new(new VirtualNetworks(), IsShared: true);
+
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
     public abstract record Command : ICommand

@@ -11,7 +11,7 @@ public interface INetworkObjects
 
     /// <summary>All of them, in a fixed order; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
     /// <remarks>They may be out of date: an object may have changed since, and may not have its last answer yet.</remarks>
-    ImmutableArray<NetworkSighting>? Look();
+    ImmutableArray<NetworkObservation>? Look();
 
     /// <summary>
     /// Sets the answer for each object, by its uid. Objects without an answer stay as they are. Returns at once; <see cref="RunAsync"/> writes what

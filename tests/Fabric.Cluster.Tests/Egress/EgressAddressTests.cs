@@ -1,3 +1,4 @@
+using Fabric.Cluster.Egress;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Messages;
 
@@ -14,11 +15,11 @@ public sealed class EgressAddressTests
         api.Pool("public", "192.0.2.0/29");
         api.Egress("billing", "namespaceSelector: {matchLabels: {team: a}}, podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [x, y]}]}");
         await world.Until(() => api.SaysOfEgress("billing") == "192.0.2.1 at node-0000 True Serves: its pods leave the cluster under 192.0.2.1");
-        Assert.Equal("EgressAddress billing has number 1 and is for pods app notin (x,y) in namespaces team=a", await world.EgressAsync());
+        Assert.Equal("EgressAddress billing has number 1 and is for pods app notin (x,y) in namespaces team=a", await DescribeAsync(world));
         Assert.Equal("1 used 5 free True Serves: it gives addresses", api.Says("public"));
         api.DeleteEgress("billing");
         await world.Until(() => api.Says("public").StartsWith("0 used", StringComparison.Ordinal));
-        Assert.Equal("", await world.EgressAsync());
+        Assert.Equal("", await DescribeAsync(world));
         Assert.Empty(world.Troubles);
         Assert.Empty(api.Events());
     });
@@ -51,7 +52,7 @@ public sealed class EgressAddressTests
         await Task.Delay(While, world.Time);
         Assert.Equal("192.0.2.1 at node-0000 False Invalid: spec.namespaceSelector has 'a b' for team, which is no label's value; until then it serves as before",
             api.SaysOfEgress("a"));
-        Assert.Equal("EgressAddress a has number 1 and is for pods in namespaces team=a", await world.EgressAsync());
+        Assert.Equal("EgressAddress a has number 1 and is for pods in namespaces team=a", await DescribeAsync(world));
     }, hasSchema: false);
 
     [Fact]
@@ -81,13 +82,32 @@ public sealed class EgressAddressTests
         await world.Until(() => api.SaysOfEgress("a").StartsWith("192.0.2.1 at node-0000 True", StringComparison.Ordinal));
     });
 
-    private static void Play(Func<NetworkWorld, AddressApi, Task> act, bool hasSchema = true) => SimulatedLoop.Run(async time =>
+    [Fact]
+    public void The_exclude_label_stops_LoadBalancer_IPs_and_not_egress_IPs() => Play(async (world, api) =>
+    {
+        world.NodeObjects!.SetLabels(world.Nodes[0].Name, NodeObservation.LeftOutLabel);
+        api.Pool("lan", "192.0.2.100-192.0.2.101");
+        api.Service("web");
+        await world.Until(async () => (await world.PlacesAsync()).Places.Count == 1);
+        api.Egress("billing", "namespaceSelector: {}, addresses: [192.0.2.101]");
+        await world.Until(async () => await world.PlaceOfAsync("192.0.2.101") is not null);
+        var place = (await world.PlacesAsync()).Places[IpAddress.Parse("192.0.2.100")];
+        Assert.Null(place.Node);
+        Assert.Contains($"{NodeObservation.LeftOutLabel}, and --ignore-exclude-lb is off", place.Reason, StringComparison.Ordinal);
+    }, nodes: new NodeObjects());
+
+    private static async Task<string> DescribeAsync(NetworkWorld world) =>
+        string.Join("; ", (await world.ReadAsync(Egresses.Stream)).Objects.Values.Select(o => o.Describe()));
+
+    private static void Play(Func<NetworkWorld, AddressApi, Task> act, bool hasSchema = true, NodeObjects? nodes = null) => SimulatedLoop.Run(async time =>
     {
         var api = new AddressApi(time);
         api.InstallEgresses(hasSchema);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = w => new KubernetesAddressObjects(api.Client, new NodeName("node-a"), time, w.Troubles.Add),
+            NodeObjects = nodes,
+            FollowAddresses = (w, term) =>
+                new KubernetesAddressObjects(api.Client, [new EgressClaimSource(term, api.Client, w.Troubles.Add)], new NodeName("node-a"), time, w.Troubles.Add),
         };
         world.Start(0);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 1));

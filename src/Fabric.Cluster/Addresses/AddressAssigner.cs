@@ -4,8 +4,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>The part of a round that says which nodes answer for the addresses that were given.</summary>
-internal sealed partial class SingletonWork
+/// <summary>Decides which node announces each allocated address.</summary>
+internal sealed class AddressAssigner(SingletonTerm term)
 {
     /// <summary>
     /// How long an agent may be away before its node loses its addresses. A restart is shorter. Without an agent, the node falls silent by itself after
@@ -15,35 +15,37 @@ internal sealed partial class SingletonWork
 
     private static readonly AddressPlaces s_places = new();
 
-    private readonly ClusterEntity<AddressPlaces.State> _places;
+    private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
+    private readonly ClusterEntity<AddressPlaces.State> _places = term.Entities.Of(AddressPlaces.Stream);
+
+    public ImmutableSortedDictionary<IpAddress, AddressPlaces.Place> Places => _places.State.Places;
 
     /// <param name="seen">Null while they can't be read: then each address stays among the nodes that it had.</param>
-    private async Task<TimeSpan?> PlaceAddressesAsync(
-        AddressSightings? seen, ImmutableArray<string>.Builder faults, CancellationToken cancellationToken)
+    public async Task<TimeSpan?> AssignAsync(AddressObservation? seen, CancellationToken cancellationToken)
     {
         // Clusters without address pools have no such stream.
         if (_addresses.State.Held.IsEmpty && _places.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
             return null;
         // A new holder may have to wait for Kubernetes, and must not take addresses for gone that it has not read.
-        if (await ReadAddressesAsync(faults, cancellationToken) is { } unread)
+        if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
             return unread;
-        _silent.Look(_membership.State);
-        var (away, next) = _silent.After(AgentAwayFor);
+        term.Silent.Look(term.Members);
+        var (away, next) = term.Silent.After(AgentAwayFor);
         var sync = SyncOf(seen, NodesThatMay([.. away.Select(a => a.Node.Node)]));
-        while (s_places.Decide(_places.State, sync, _time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
+        while (s_places.Decide(_places.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
         {
-            if (Unless(await _places.AskAsync(sync, cancellationToken), faults) is { } retry)
+            if (term.Unless(await _places.AskAsync(sync, cancellationToken)) is { } retry)
                 return retry;
         }
         return next;
     }
 
-    private AddressPlaces.Command.Sync SyncOf(AddressSightings? seen, ImmutableSortedDictionary<NodeName, string?> members)
+    private AddressPlaces.Command.Sync SyncOf(AddressObservation? seen, ImmutableSortedDictionary<NodeName, string?> members)
     {
-        var (held, objects) = (_addresses.State.Held, _nodes?.Look());
-        if (seen is null || _nodes is not null && objects is null)
+        var (held, objects) = (_addresses.State.Held, term.Nodes?.Look());
+        if (seen is null || term.Nodes is not null && objects is null)
             return new(held.ToImmutableSortedDictionary(h => h.Key, h => _places.State.Places.GetValueOrDefault(h.Key)?.Among), members);
-        var candidates = new AddressCandidates(seen, _places.State, members, objects, _interfaces, _settings.IgnoresExcludeLabel);
+        var candidates = new AddressCandidates(seen, _places.State, members, objects, term.Interfaces, term.Settings.IgnoresExcludeLabel);
         var found = held.ToDictionary(h => h.Key, h => candidates.For(h.Key, h.Value));
         return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Among), members)
         {
@@ -53,10 +55,10 @@ internal sealed partial class SingletonWork
 
     private ImmutableSortedDictionary<NodeName, string?> NodesThatMay(ImmutableHashSet<NodeName> away)
     {
-        var (objects, leftOut) = (_nodes?.Look(), AddressCandidates.Excluded);
-        // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there is no egress IP.
-        var doesLabelBar = !_settings.IgnoresExcludeLabel && !_addresses.State.Held.Values.Any(uses => uses.Any(AddressCandidates.IsEgress));
-        return _membership.State.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
+        var (objects, leftOut) = (term.Nodes?.Look(), AddressCandidates.Excluded);
+        // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there are no other addresses.
+        var doesLabelBar = !term.Settings.IgnoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
+        return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"
             : m.State == MemberState.Joining ? "it is joining"
             : m.EventLevel < ClusterAddresses.FirstEventLevel ? "its agent is of an earlier release"

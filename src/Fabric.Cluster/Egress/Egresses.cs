@@ -5,13 +5,15 @@ using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.Cluster.Egress;
 
 /// <summary>Each object that gives pods a fixed address to the outside has a number of its own, which their packets carry between nodes.</summary>
 /// <remarks>Only the singletons' holder writes this stream. All nodes follow it, and find out themselves which of their pods an object is for.</remarks>
 public sealed class Egresses : IEntity<Egresses.State>
 {
     public const string PersistenceKind = "egress";
+
+    public static ClusterStream<State> Stream { get; } = new(new Egresses(), IsShared: false, ClusterAddresses.FirstEventLevel);
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
@@ -58,7 +60,7 @@ public sealed class Egresses : IEntity<Egresses.State>
 
     public string StateManifest => "egresses-state/1";
 
-    public JsonTypeInfo<State> StateJson => ClusterJson.Default.EgressesState;
+    public JsonTypeInfo<State> StateJson => EgressStateJson.Default.EgressesState;
 
     public State Initial { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet>.Empty, ImmutableSortedDictionary<EgressNumber, NumberRest>.Empty);

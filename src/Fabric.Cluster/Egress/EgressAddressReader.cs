@@ -4,14 +4,18 @@ using System.Text.RegularExpressions;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.Cluster.Egress;
+
+/// <param name="Generation">Changes with the spec.</param>
+/// <param name="Pods">The selected pods, as in <see cref="EgressEvent.EgressSet"/>; null if the selectors can't be read.</param>
+internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> Shown, long Generation, string? Pods) : AddressClaim(Ref, [], Shown, []);
 
 /// <summary>Reads EgressAddress objects. If a field can't be read, the fault names its path.</summary>
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>
 internal static partial class EgressAddressReader
 {
-    /// <returns>The pools and families are not known here.</returns>
-    public static ClaimSighting Read(EgressAddressObject egress)
+    /// <returns>The claim without its pools. It may have an address of each family that pods have, unless it names its addresses.</returns>
+    public static EgressClaim Read(EgressAddressObject egress, ImmutableArray<ClusterCidr> clusterCidrs)
     {
         var (meta, spec) = (egress.Metadata, egress.Spec ?? new EgressAddressSpec());
         var (wished, pods, fault) = (ImmutableArray<IpAddress>.Empty, (string?)null, (string?)null);
@@ -24,13 +28,13 @@ internal static partial class EgressAddressReader
         {
             fault = e.Message;
         }
-        return new ClaimSighting(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!), [],
-            [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], [])
+        return new EgressClaim(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!),
+            [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], meta.Generation ?? 0, pods)
         {
             IsFabrics = true,
             Wished = wished,
             Fault = fault,
-            Egress = new EgressAsk(meta.Generation ?? 0, pods),
+            Families = wished.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. wished.Select(w => w.IsV6)],
         };
     }
 

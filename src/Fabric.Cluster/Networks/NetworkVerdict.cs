@@ -14,7 +14,7 @@ namespace Fabric.Cluster;
 /// </remarks>
 /// <param name="seen">The object, with Fabric's finalizer.</param>
 /// <param name="made">The VNI of the network that this holder has made for the object, whose status may lag behind.</param>
-internal sealed class NetworkVerdict(NetworkSighting seen, VirtualNetworks.State state, Vni? made)
+internal sealed class NetworkVerdict(NetworkObservation seen, VirtualNetworks.State state, Vni? made)
 {
     /// <summary>The reason of an object whose network exists, and would be routed if it could.</summary>
     internal const string NotRouted = "NotRouted";

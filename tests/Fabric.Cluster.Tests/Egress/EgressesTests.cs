@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster.Egress;
 using Fabric.Messages;
-using static Fabric.Cluster.Egresses;
+using static Fabric.Cluster.Egress.Egresses;
 
 namespace Fabric.Cluster.Tests;
 

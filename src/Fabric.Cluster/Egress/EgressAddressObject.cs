@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes;
 
-namespace Fabric.Kubernetes;
+namespace Fabric.Cluster.Egress;
 
 /// <summary>An EgressAddress (fabric.cni.dev/v1alpha1): pods that leave the cluster under a fixed address, wherever they run.</summary>
 public sealed record EgressAddressObject(ObjectMeta Metadata, EgressAddressSpec? Spec = null, EgressAddressStatus? Status = null) : IApiObject
 {
     public static ResourceKind<EgressAddressObject> Resource { get; } =
-        new("fabric.cni.dev", "v1alpha1", "EgressAddress", "egressaddresses", IsNamespaced: false, KubernetesJson.Default.EgressAddressObject);
+        new("fabric.cni.dev", "v1alpha1", "EgressAddress", "egressaddresses", IsNamespaced: false, EgressObjectJson.Default.EgressAddressObject);
 }
 
 /// <param name="NamespaceSelector">The pods' namespaces; an empty one selects all. It can't be left out, so that nobody selects all pods by mistake.</param>

@@ -1,0 +1,155 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.Cluster.SingletonTerm;
+
+namespace Fabric.Cluster;
+
+/// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and answers the objects.</summary>
+/// <remarks>Nothing here waits for Kubernetes: the objects are those last seen, and a loop of its own writes the answers.</remarks>
+/// <param name="source">Null outside Kubernetes.</param>
+public sealed class AddressController(SingletonTerm term, IAddressObjects? source) : ISingletonController
+{
+    /// <summary>Nodes that join wait no longer than for these. The rest follows at once in the next round.</summary>
+    private const int MaxAddressesInRound = 50;
+
+    private static readonly ClusterAddresses s_addresses = new();
+
+    private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
+    private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressRest> _resting = new(term.Time);
+    private readonly AddressAssigner _assigner = new(term);
+
+    public Task WatchAsync(CancellationToken cancellationToken) => source is null
+        ? Quiet.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
+        : Task.WhenAll(source.RunAsync(cancellationToken), source.Changed.ForwardAsync(term.Changed, cancellationToken));
+
+    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
+    {
+        var (answers, retry) = source?.Look() is { } objects ? await AllocateAsync(objects, cancellationToken) : default;
+        retry = Sooner(retry, await _assigner.AssignAsync(source?.Look(), cancellationToken));
+        if (answers is not null)
+            source!.Answer(answers with { Places = _assigner.Places });
+        return retry;
+    }
+
+    private async Task<(AddressAnswers? Answers, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
+    {
+        if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
+            return (null, unread);
+        var verdicts = PoolVerdict.Of(objects.Pools, [.. TakenAddresses()], term.Interfaces.Reserved);
+        if (await SetPoolsAsync(verdicts, cancellationToken) is { } noPools)
+            return (null, noPools);
+        var refused = new Dictionary<string, string>(StringComparer.Ordinal);
+        var prepared = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
+        if (await TakeBackAsync(objects.Claims, cancellationToken) is { } notBack)
+            return (null, notBack);
+        var (rested, next) = _resting.Look(_addresses.State.Resting, term.Settings.Quarantine);
+        if (!rested.IsEmpty && term.Unless(await _addresses.AskAsync(new ClusterAddresses.Command.EndRest(rested), cancellationToken)) is { } restless)
+            return (null, restless);
+        var (refusals, retry) = await GiveAsync(objects.Claims, cancellationToken);
+        var held = HeldByUid();
+        var answers = new AddressAnswers(
+            verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.Report(_addresses.State), StringComparer.Ordinal),
+            objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, Answer, StringComparer.Ordinal));
+        return (answers, Sooner(Sooner(next, prepared), retry));
+
+        ClaimAnswer Answer(AddressClaim s) => VerdictOn(s, held).Answer(
+            [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
+    }
+
+    /// <summary>Addresses that no pool may give.</summary>
+    private IEnumerable<(Cidr Cidr, string What)> TakenAddresses() =>
+    [
+        .. term.Entities.PodCidr.State.ClusterCidrs.Select(c => (c.Cidr, "a cluster CIDR")),
+        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(a => a.Cidrs.Select(c => (c, $"node {a.Node}'s pod CIDR"))),
+        .. term.Settings.ServiceCidrs.Select(c => (c, "the Services' CIDR")),
+        .. term.Members.Members.Values.SelectMany(m => m.UnderlayAddresses.Select(a => (new Cidr(a, a.Width), $"node {m.Node}'s address"))),
+        .. (term.Nodes?.Look()?.Values ?? []).SelectMany(n => n.Addresses.Select(a => (new Cidr(a, a.Width), $"node {n.Node}'s address"))),
+        .. term.Members.Members.Keys.SelectMany(n => term.Interfaces.AddressesOf(n).Select(a => (new Cidr(a, a.Width), $"node {n}'s address"))),
+    ];
+
+    private async Task<TimeSpan?> SetPoolsAsync(ImmutableArray<PoolVerdict> verdicts, CancellationToken cancellationToken)
+    {
+        var present = verdicts.ToDictionary(v => v.Pool.Ref.Name, StringComparer.Ordinal);
+        foreach (var gone in _addresses.State.Pools.Keys.Where(p => !present.TryGetValue(p, out var v) || v.Fault is not null).ToList())
+        {
+            var verdict = present.GetValueOrDefault(gone);
+            var remove = new ClusterAddresses.Command.RemovePool(gone, verdict?.Fault ?? "its object was deleted");
+            if (term.Unless(await _addresses.AskAsync(remove, cancellationToken, verdict?.Pool.Ref)) is { } retry)
+                return retry;
+        }
+        foreach (var (pool, _, _) in verdicts.Where(v => v.Fault is null))
+        {
+            var set = new ClusterAddresses.Command.SetPool(pool.Ref.Name, pool.Ranges);
+            if (IsNews(set) && term.Unless(await _addresses.AskAsync(set, cancellationToken, pool.Ref)) is { } retry)
+                return retry;
+        }
+        return null;
+    }
+
+    private async Task<TimeSpan?> TakeBackAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
+    {
+        var (present, held) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), HeldByUid());
+        foreach (var (address, use) in held.SelectMany(h => h).ToList())
+        {
+            var seen = present.GetValueOrDefault(use.Holder.Uid);
+            if ((seen is null ? "it is gone, or asks for no address any more" : VerdictOn(seen, held).WhyBack(address)) is not { } reason)
+                continue;
+            var back = new ClusterAddresses.Command.Return(use.Holder, address, reason);
+            if (term.Unless(await _addresses.AskAsync(back, cancellationToken, seen?.Ref)) is { } retry)
+                return retry;
+        }
+        return null;
+    }
+
+    /// <returns>What was refused to each Service that was looked at, by its uid, with a null beside; and when to go on with the others.</returns>
+    private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> GiveAsync(
+        ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
+    {
+        var (held, refusals, asked) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
+        TimeSpan? retry = null;
+        var requests = AddressRequests.Of(claims, seen => VerdictOn(seen, held));
+        foreach (var (index, (seen, give)) in requests.Index())
+        {
+            // This is the only writer of the stream, so what would be refused or changes nothing need not reach the store.
+            var decision = s_addresses.Decide(_addresses.State, give, term.Time.GetUtcNow());
+            if (decision is Decision.Rejected refused)
+                refusals.Add((seen.Ref.Uid, refused.Reason.Message));
+            if (decision is not Decision.Accepted { Events.IsEmpty: false })
+                continue;
+            if (++asked > MaxAddressesInRound)
+                return (Refusals(index), TimeSpan.Zero);
+            switch (await _addresses.AskAsync(give, cancellationToken, seen.Ref))
+            {
+                case AskResult.Replied { Reply: ClusterAddresses.Reply.Given { Address: null } }:
+                    retry = TimeSpan.Zero;
+                    break;
+                case AskResult.Replied:
+                    break;
+                case AskResult.Rejected rejected:
+                    refusals.Add((seen.Ref.Uid, rejected.Reason.Message));
+                    break;
+                case var other:
+                    return (Refusals(index), term.Failed(other));
+            }
+        }
+        return (Refusals(requests.Length), retry);
+
+        // An object with an open request gets no answer: that would remove the address that it is about to keep from its status.
+        ILookup<string, string?> Refusals(int handled)
+        {
+            var open = requests.Skip(handled).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
+            return claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !open.Contains(r.Uid))
+                .ToLookup(r => r.Uid, r => r.Refusal, StringComparer.Ordinal);
+        }
+    }
+
+    private bool IsNews(ClusterAddresses.Command command) =>
+        s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
+
+    private ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> HeldByUid() => _addresses.State.Held
+        .SelectMany(h => h.Value.Select(use => (Address: h.Key, Use: use))).ToLookup(h => h.Use.Holder.Uid, StringComparer.Ordinal);
+
+    private ClaimVerdict VerdictOn(AddressClaim seen, ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> held) =>
+        new(seen, _addresses.State, held[seen.Ref.Uid].Select(h => h.Address));
+}

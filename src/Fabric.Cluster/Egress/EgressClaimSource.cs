@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Cluster.Kubernetes;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Cluster.Egress;
+
+/// <summary>The EgressAddress objects: claims their addresses, and tells all nodes by <see cref="Egresses"/> which pods each one selects.</summary>
+public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Action<string> report) : IAddressClaimSource
+{
+    private readonly Informer<EgressAddressObject, EgressAddressObject> _objects =
+        new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, report) { MayBeAbsent = true };
+
+    private readonly ClusterEntity<Egresses.State> _egresses = term.Entities.Of(Egresses.Stream);
+    private readonly QuarantineTimer<EgressNumber, Egresses.NumberRest> _resting = new(term.Time);
+
+    public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
+        (answer, all) => EgressStatus.Of(e, answer, all, term.Time.GetUtcNow()),
+        (patch, token) => api.PatchAsync(EgressAddressObject.Resource, null, e.Metadata.Name!, patch, "status", token)));
+
+    public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) => !_objects.HasSynced ? null
+        : [.. _objects.Objects.Values.Select(e => Read(e) with { Pools = [.. pools.Where(p => IsFor(p, e.Metadata)).Select(p => p.Metadata.Name!)] })];
+
+    public Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken) =>
+        Task.WhenAll(_objects.RunAsync(cancellationToken), _objects.Changed.ForwardAsync(changed, cancellationToken));
+
+    /// <summary>Updates the stream before the addresses change, so that the pods of a deleted object are not cut off.</summary>
+    public async Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken)
+    {
+        var asking = claims.OfType<EgressClaim>().ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);
+        if (await term.LoadAsync(_egresses, cancellationToken) is { } unread)
+            return unread;
+        foreach (var gone in _egresses.State.Objects.Values.Where(o => !asking.ContainsKey(o.Uid)).ToList())
+        {
+            if (term.Unless(await _egresses.AskAsync(new Egresses.Command.Remove(gone.Uid, "it was deleted"), cancellationToken)) is { } retry)
+                return retry;
+        }
+        var (rested, next) = _resting.Look(_egresses.State.Resting, term.Settings.Quarantine);
+        if (!rested.IsEmpty && term.Unless(await _egresses.AskAsync(new Egresses.Command.EndRest(rested), cancellationToken)) is { } restless)
+            return restless;
+        var networks = term.Entities.Of(VirtualNetworks.Stream).State.Networks.Values;
+        ImmutableArray<Vni> taken = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];
+        foreach (var seen in asking.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))
+        {
+            // An object whose spec can't be read keeps the pods that it had.
+            if (seen.Pods is not { } pods)
+                continue;
+            var set = new Egresses.Command.Set(seen.Ref.Name, seen.Ref.Uid, pods, taken);
+            var decision = Egresses.Stream.Entity.Decide(_egresses.State, set, term.Time.GetUtcNow());
+            if (decision is Decision.Rejected refused)
+                refusals[seen.Ref.Uid] = refused.Reason.Message;
+            else if (decision is Decision.Accepted { Events.IsEmpty: false }
+                && term.Unless(await _egresses.AskAsync(set, cancellationToken, seen.Ref)) is { } retry)
+                return retry;
+        }
+        return next;
+    }
+
+    private EgressClaim Read(EgressAddressObject egress) => EgressAddressReader.Read(egress, term.Settings.ClusterCidrs);
+
+    /// <summary>Whether a pool is for an EgressAddress. One that names Services and no EgressAddresses is not.</summary>
+    private static bool IsFor(AddressPoolObject pool, ObjectMeta egress) =>
+        pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Labels) : !AddressPoolReader.NamesServices(pool);
+}

@@ -1,0 +1,13 @@
+using System.Text.Json.Serialization;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cluster.Egress;
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(Egresses.State), TypeInfoPropertyName = "EgressesState")]
+internal sealed partial class EgressStateJson : JsonSerializerContext;
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    Converters = [typeof(WholeSeconds)])]
+[JsonSerializable(typeof(EgressAddressObject))]
+internal sealed partial class EgressObjectJson : JsonSerializerContext;

@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Fabric.Cluster.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Cluster.Egress;
+
+/// <summary>The status of an EgressAddress object as a merge patch. docs/kubernetes.md lists the reasons.</summary>
+internal static class EgressStatus
+{
+    /// <returns>Null if the status matches already, or if the spec has changed since and needs a new answer first.</returns>
+    public static string? Of(EgressAddressObject egress, ClaimAnswer answer, AddressAnswers all, DateTimeOffset now)
+    {
+        var generation = ((EgressClaim)answer.Claim).Generation;
+        if (generation != egress.Metadata.Generation)
+            return null;
+        var (old, held) = (egress.Status ?? new EgressAddressStatus(), answer.Held.Sort());
+        var (reason, message) = Condition(answer, held, [.. held.Where(a => NodeOf(a) is null)]);
+        var (conditions, isSame) = AddressStatus.Conditions(old.Conditions ?? [], reason == "Serves", reason, message, now);
+        var (addresses, node) = (held.Select(a => a.ToString()).ToArray(), string.Join(',', held.Select(NodeOf).OfType<NodeName>().Distinct()));
+        return isSame && old.ObservedGeneration == generation && (old.Addresses ?? []).SequenceEqual(addresses) && (old.Node ?? "") == node ? null
+            : AddressStatus.Text(egress.Metadata.ResourceVersion!, new JsonObject
+            {
+                ["observedGeneration"] = generation,
+                ["addresses"] = new JsonArray([.. addresses.Select(a => JsonValue.Create(a))]),
+                ["node"] = node,
+                ["conditions"] = conditions,
+            });
+
+        NodeName? NodeOf(IpAddress address) => all.Places.GetValueOrDefault(address)?.Node;
+    }
+
+    private static (string Reason, string Message) Condition(ClaimAnswer answer, ImmutableArray<IpAddress> held, ImmutableArray<IpAddress> unassigned)
+    {
+        var (under, trouble) = (string.Join(" and ", held), answer.Trouble);
+        return answer.Claim.Fault is { } fault ? ("Invalid", held.IsEmpty ? fault : $"{fault}; until then it serves as before")
+            : held.IsEmpty ? ("Pending", $"{trouble ?? "it has no address yet"}; its pods reach nobody outside of the cluster until it has one")
+            : !unassigned.IsEmpty ? ("NoNode", $"no node has {string.Join(" and ", unassigned)} now, so its pods do not leave the cluster under that")
+            : trouble is not null ? ("Incomplete", $"its pods leave the cluster under {under}, and not by the other family: {trouble}")
+            : ("Serves", $"its pods leave the cluster under {under}");
+    }
+}

@@ -1,0 +1,29 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cluster.Kubernetes;
+
+/// <summary>A kind of Kubernetes object that claims addresses of pools. An instance serves one term of the singletons' holder.</summary>
+public interface IAddressClaimSource
+{
+    /// <summary>The objects as last read, for writing their statuses.</summary>
+    IEnumerable<ClaimObject> Objects { get; }
+
+    /// <param name="pools">All pools, the preferred one first.</param>
+    /// <returns>Null until all objects have been read.</returns>
+    ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools);
+
+    /// <summary>Follows the objects until cancelled, and raises <paramref name="changed"/> after each change.</summary>
+    Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken);
+
+    /// <summary>Runs in each round before addresses are released and allocated, with the same claims, of all kinds.</summary>
+    /// <param name="refusals">Receives why a claim can't be served, by its uid.</param>
+    /// <returns>When to run again; null if there is no need.</returns>
+    Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken) =>
+        Task.FromResult<TimeSpan?>(null);
+}
+
+/// <param name="StatusFor">Gives the merge patch that makes the object's status match an answer; null if none is needed.</param>
+public sealed record ClaimObject(
+    AddressClaim Claim, string ApiVersion, Func<ClaimAnswer, AddressAnswers, string?> StatusFor, Func<ApiPatch, CancellationToken, Task> PatchAsync);

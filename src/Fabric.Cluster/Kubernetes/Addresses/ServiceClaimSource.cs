@@ -1,0 +1,40 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cluster.Kubernetes;
+
+/// <summary>The Services that request LoadBalancer IPs.</summary>
+internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, Action<string> report) : IAddressClaimSource
+{
+    private readonly Informer<ServiceObject, Request?> _services = new(api, ServiceObject.Resource, ObjectQuery.All, Request.Of, time, report);
+    private readonly EndpointNodes _endpoints = new(api, time, report);
+
+    public IEnumerable<ClaimObject> Objects => Requests.Select(r => r.Claim).Select(claim => new ClaimObject(claim, ServiceObject.Resource.ApiVersion,
+        (answer, _) => answer.Addresses is { } given && !given.SequenceEqual(claim.Shown) ? AddressStatus.Of(claim.Ref.ResourceVersion, given) : null,
+        (patch, token) => api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
+
+    private IEnumerable<Request> Requests => _services.Objects.Values.OfType<Request>();
+
+    public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) =>
+        !_services.HasSynced || Requests.Any(r => r.Claim.IsLocal) && !_endpoints.AreKnown() ? null :
+        [
+            .. Requests.Select(r => r.Claim with
+            {
+                Pools = [.. pools.Where(p => AddressPoolReader.IsFor(p, r.Metadata)).Select(p => p.Metadata.Name!)],
+                Places = r.Claim.IsLocal ? _endpoints.Of(r.Claim.Ref.Namespace, r.Claim.Ref.Name) : null,
+            }),
+        ];
+
+    public Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken) => Task.WhenAll(
+        _services.RunAsync(cancellationToken), _services.Changed.ForwardAsync(changed, cancellationToken),
+        _endpoints.RunAsync(cancellationToken), _endpoints.Changed.ForwardAsync(changed, cancellationToken));
+
+    /// <summary>A Service of which something is to be known, with the labels that pools select by.</summary>
+    private sealed record Request(AddressClaim Claim, ObjectMeta Metadata)
+    {
+        public static Request? Of(ServiceObject service) => ServiceAskReader.Read(service) is { } claim
+            ? new Request(claim, new ObjectMeta(service.Metadata.Name, service.Metadata.Namespace, Labels: service.Metadata.Labels))
+            : null;
+    }
+}

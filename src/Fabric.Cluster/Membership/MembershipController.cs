@@ -1,0 +1,136 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.Cluster.SingletonTerm;
+
+namespace Fabric.Cluster;
+
+/// <summary>Turns the nodes' leases into members, removes those that are gone, and finalizes an upgrade.</summary>
+internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRecord self, LeaseObserver observer)
+{
+    // When to ask Kubernetes again if it did not answer. The other steps do not wait for that.
+    private TimeSpan? _askAgain;
+
+    // What all members read, and since when this holder has known it, by its monotonic clock.
+    private (LevelReached Reached, long Since)? _readByAll;
+
+    /// <summary>When a removal may be due although nothing has changed.</summary>
+    public TimeSpan? NextRemoval => Sooner(_askAgain, term.Settings.RemovalAfter is { } after ? term.Silent.After(after).Next : null);
+
+    /// <returns>Null if the members are up to date; else when to try again.</returns>
+    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) =>
+        term.Unless(await term.Entities.Membership.AskAsync(
+            new Membership.Command.Lead(new NodeRef(self.Node, self.Uid), self.Incarnation), cancellationToken))
+        ?? await ObserveAsync(cancellationToken)
+        ?? await RemoveSilentAsync(cancellationToken)
+        ?? await RemoveDeletedAsync(cancellationToken);
+
+    /// <summary>Makes the upgrade final that all members have run for long enough. A member that is not reached delays it.</summary>
+    /// <remarks>
+    /// The time goes on from holder to holder, because singletons may move more often than that. If an earlier holder's clock was ahead, this one's own
+    /// time counts.
+    /// </remarks>
+    /// <returns>When it is due; null if there is nothing to wait for.</returns>
+    public async Task<TimeSpan?> FinalizeUpgradeAsync(CancellationToken cancellationToken)
+    {
+        var members = term.Members;
+        if (term.Settings.FinalizeAfter is not { } after || members.ReadByAll is not { } reached || reached.Level <= members.EventLevel)
+            return null;
+        if (_readByAll?.Reached != reached)
+            _readByAll = (reached, term.Time.GetTimestamp());
+        var (byDate, byThisHolder) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_readByAll.Value.Since));
+        if (after - (byDate > byThisHolder ? byDate : byThisHolder) is var left && left > TimeSpan.Zero)
+            return left;
+        // Whoever is not reached may come back as the last release.
+        if (members.LaggingBehind(reached.Level).Any())
+            return null;
+        var finalize = new Membership.Command.FinalizeUpgrade(self.Node, reached.Level, $"all nodes have run its release for {after.TotalHours:0.##} h");
+        return term.Unless(await term.Entities.Membership.AskAsync(finalize, cancellationToken));
+    }
+
+    private async Task<TimeSpan?> ObserveAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var leases = ImmutableArray.CreateBuilder<LeaseObservation>();
+            foreach (var observed in observer.Look())
+            {
+                if (NodeLeaseRecord.TryDecode(observed.Lease.Value.Span) is { } record
+                    && NodeLeaseRecord.LeaseName(record.Node) == observed.Lease.Name)
+                {
+                    leases.Add(new LeaseObservation(record, observed.Liveness));
+                    NameOutdated(leases[^1]);
+                }
+                else
+                    term.Report($"lease {observed.Lease.Name} holds what this version can't read");
+            }
+            term.Interfaces = new ClusterInterfaces(leases);
+            switch (await term.Entities.Membership.AskAsync(new Membership.Command.Observe(leases.ToImmutable()), cancellationToken))
+            {
+                case AskResult.Replied { Reply: Membership.Reply.Observed { Complete: true } }:
+                    return null;
+                case AskResult.Replied:
+                    break;
+                case var other:
+                    return term.Failed(other);
+            }
+        }
+    }
+
+    /// <summary>An agent that is no member, because it can't read what the cluster writes.</summary>
+    private void NameOutdated(LeaseObservation observation)
+    {
+        if (observation is { Liveness: not LeaseLiveness.Expired, Lease: { State: NodeLeaseState.Up } lease }
+            && lease.EventLevel < term.Members.EventLevel)
+            term.Report($"node {lease.Node} is left out: {Membership.Outdated(lease.Version)}");
+    }
+
+    private async Task<TimeSpan?> RemoveSilentAsync(CancellationToken cancellationToken)
+    {
+        if (term.Settings.RemovalAfter is not { } after)
+            return null;
+        term.Silent.Look(term.Members);
+        while (term.Silent.After(after).Due is { IsEmpty: false } due)
+        {
+            var remove = new Membership.Command.RemoveSilent(due, $"silent for {after:g}, as --removal-after says");
+            if (term.Unless(await term.Entities.Membership.AskAsync(remove, cancellationToken)) is { } retry)
+                return retry;
+            term.Silent.Look(term.Members);
+        }
+        return null;
+    }
+
+    /// <summary>
+    /// Only members that have named their Node object are judged. An agent outside Kubernetes has none, and is a member all the same.
+    /// </summary>
+    private async Task<TimeSpan?> RemoveDeletedAsync(CancellationToken cancellationToken)
+    {
+        if (term.Nodes?.Look() is not { } objects)
+            return null;
+        var present = objects.Values.Select(o => o.ObjectUid).ToHashSet(StringComparer.Ordinal);
+        var state = term.Members;
+        var missing = state.Members.Values.Select(m => (m.Node, m.ObjectUid))
+            .Concat(state.Former.Values.Where(f => !f.FreesCidrs).Select(f => (f.Node, f.ObjectUid)))
+            .Where(m => m.ObjectUid is { } uid && !present.Contains(uid)).Distinct().ToList();
+        var deleted = ImmutableSortedSet.CreateBuilder<string>(StringComparer.Ordinal);
+        _askAgain = null;
+        foreach (var (node, uid) in missing)
+        {
+            // An object that the watch has not brought may be new, because its machine has just joined.
+            if (await term.Nodes.IsDeletedAsync(node, uid!, cancellationToken) is not { } isDeleted)
+                _askAgain = RetryAfter;
+            else if (isDeleted)
+                deleted.Add(uid!);
+        }
+        while (deleted.Any(IsHeld))
+        {
+            var remove = new Membership.Command.RemoveDeleted(deleted.ToImmutable(), "its Node object was deleted");
+            if (term.Unless(await term.Entities.Membership.AskAsync(remove, cancellationToken)) is { } retry)
+                return retry;
+        }
+        return null;
+    }
+
+    private bool IsHeld(string objectUid) => term.Members.Members.Values.Any(m => m.ObjectUid == objectUid)
+        || term.Members.Former.Values.Any(f => !f.FreesCidrs && f.ObjectUid == objectUid);
+}

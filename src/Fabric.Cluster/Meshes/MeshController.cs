@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>Keeps a network's mesh equal to the members that have CIDRs in the network.</summary>
+internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open open, PersistenceId id)
+{
+    private readonly ClusterEntity<VtepMesh.State> _mesh = term.Entities.Mesh(id);
+
+    /// <summary>For a network that all nodes are in with their pod CIDRs.</summary>
+    public Task<TimeSpan?> SyncDefaultAsync(CancellationToken cancellationToken) =>
+        SyncAsync(term.Entities.PodCidr.State.CidrsOf, term.Entities.PodCidr.SequenceNr, cancellationToken, AddressesOf);
+
+    /// <param name="cidrsOf">Gives the CIDRs that a node uid's pods have in this network; empty if the node takes no part.</param>
+    /// <param name="sequenceNr">The last event that these CIDRs include.</param>
+    /// <param name="addressesOf">Gives the nodes' further addresses; null: the network needs none.</param>
+    public async Task<TimeSpan?> SyncAsync(Func<string, ImmutableArray<Cidr>> cidrsOf, long sequenceNr, CancellationToken cancellationToken,
+        Func<Member, ImmutableArray<IpAddress>>? addressesOf = null)
+    {
+        var opened = await _mesh.AskAsync(open, cancellationToken);
+        if (opened is not AskResult.Replied)
+        {
+            var failed = term.Failed(opened);
+            if (_mesh.State.Opened is null || opened is not AskResult.Rejected)
+                return failed;
+        }
+        var members = term.Members.Members;
+        var present = members.Values.Select(m =>
+            new MeshMember(m.Node, m.Uid, m.State, m.Reason, m.Vteps, cidrsOf(m.Uid)) { Addresses = addressesOf?.Invoke(m) ?? [] });
+        var gone = term.Members.Former.Values.Where(f => !members.ContainsKey(f.Node)).GroupBy(f => f.Node)
+            .Select(f => f.MaxBy(x => x.Since)!).Select(f => new MeshMember(f.Node, f.Uid, MemberState.Removed, f.Reason, [], []));
+        var sync = new VtepMesh.Command.Sync([.. present.Concat(gone)], sequenceNr);
+        while (true)
+        {
+            switch (await _mesh.AskAsync(sync, cancellationToken))
+            {
+                case AskResult.Replied { Reply: VtepMesh.Reply.Synced { Complete: true } synced }:
+                    foreach (var (node, holder) in synced.Refused)
+                        term.Report($"node {node} is not in mesh {open.Network}: node {holder} has its VTEP address or pod CIDR");
+                    return null;
+                case AskResult.Replied:
+                    break;
+                case var other:
+                    return term.Failed(other);
+            }
+        }
+    }
+
+    /// <summary>A node's addresses beside its VTEPs, for policies. While the Node objects are unknown, they stay as they are.</summary>
+    private ImmutableArray<IpAddress> AddressesOf(Member member) => term.Nodes?.Look() is { } objects
+        ? objects.TryGetValue(member.Node, out var seen) ? [.. seen.Addresses.Union(FurtherAddressesOf(member.Node)).Except(member.Vteps).Order()] : []
+        : _mesh.State.Joined.GetValueOrDefault(member.Node)?.Addresses ?? [];
+
+    private IEnumerable<IpAddress> FurtherAddressesOf(NodeName node) =>
+        term.Interfaces.UniqueAddressesOf(node).Where(a => !term.Entities.PodCidr.State.ClusterCidrs.Any(c => c.Cidr.Contains(a)));
+}

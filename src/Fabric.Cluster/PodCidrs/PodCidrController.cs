@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.Cluster.SingletonTerm;
+
+namespace Fabric.Cluster;
+
+/// <summary>Gives each member its pod CIDRs, or records those that Kubernetes gave, and frees those of removed nodes.</summary>
+internal sealed class PodCidrController(SingletonTerm term)
+{
+    private readonly ClusterEntity<PodCidr.State> _podCidr = term.Entities.PodCidr;
+    private readonly QuarantineTimer<Cidr, PodCidr.Rest> _resting = new(term.Time);
+
+    /// <returns>Null if all members have their CIDRs; else when to try again.</returns>
+    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) =>
+        await FreeAsync(cancellationToken) ?? await AssignAsync(cancellationToken);
+
+    /// <summary>Frees what removed nodes held. Their remover may have died before writing to this stream, so each round checks.</summary>
+    private async Task<TimeSpan?> FreeAsync(CancellationToken cancellationToken)
+    {
+        foreach (var gone in term.Members.Former.Values.Where(f => f.FreesCidrs && !_podCidr.State.CidrsOf(f.Uid).IsEmpty)
+            .GroupBy(f => f.Reason).ToList())
+        {
+            var free = new PodCidr.Command.Free([.. gone.Select(f => f.Ref)], gone.Key);
+            AskResult answer;
+            do
+                answer = await _podCidr.AskAsync(free, cancellationToken);
+            while (answer is AskResult.Replied { Reply: PodCidr.Reply.Freed { Complete: false } });
+            if (term.Unless(answer) is { } retry)
+                return retry;
+        }
+        return null;
+    }
+
+    private async Task<TimeSpan?> AssignAsync(CancellationToken cancellationToken)
+    {
+        var configure = new PodCidr.Command.Configure(term.Settings.PodCidrSource, term.Settings.ClusterCidrs);
+        // A node whose own settings differ can still serve by those that the cluster has.
+        if (await _podCidr.AskAsync(configure, cancellationToken) is not AskResult.Replied and var refused
+            && term.Failed(refused) is var retry && (refused is not AskResult.Rejected || _podCidr.State.Source is null))
+            return retry;
+        if (_podCidr.State.Source != PodCidr.SourceFabric)
+            return await RecordAsync(cancellationToken);
+        while (true)
+        {
+            var assign = new PodCidr.Command.Assign(
+                [.. term.Members.Up.Select(m => m.Ref)], _resting.Look(_podCidr.State.Resting, term.Settings.Quarantine).Rested);
+            switch (await _podCidr.AskAsync(assign, cancellationToken))
+            {
+                case AskResult.Replied { Reply: PodCidr.Reply.Assigned { Complete: true } assigned }:
+                    if (assigned.Shortage is null)
+                        return null;
+                    term.Report($"no pod CIDR for {string.Join(", ", assigned.Waiting)}: {assigned.Shortage}");
+                    return WaitingRetryAfter;
+                case AskResult.Replied:
+                    break;
+                case AskResult.Rejected rejected:
+                    term.Report(rejected.Reason.Message);
+                    return WaitingRetryAfter;
+                case var other:
+                    return term.Failed(other);
+            }
+        }
+    }
+
+    private async Task<TimeSpan?> RecordAsync(CancellationToken cancellationToken)
+    {
+        if (term.Nodes is null)
+        {
+            term.Report("pod CIDRs come from kubernetes in this cluster, and this node's agent does not use Kubernetes: see --kubernetes");
+            return WaitingRetryAfter;
+        }
+        // The nodes keep what they have. This runs again once the objects have been read.
+        if (term.Nodes.Look() is not { } objects)
+            return null;
+        var (blocks, waiting) = BlocksOf(objects);
+        while (true)
+        {
+            switch (await _podCidr.AskAsync(new PodCidr.Command.Record(blocks), cancellationToken))
+            {
+                case AskResult.Replied { Reply: PodCidr.Reply.Recorded { Complete: true } recorded }:
+                    foreach (var (node, reason) in recorded.Refused)
+                        term.Report($"no pod CIDR for {node}: {reason}");
+                    if (waiting.Count > 0)
+                        term.Report($"no pod CIDR for {string.Join(", ", waiting)}: spec.podCIDRs of the Node object is empty");
+                    // Only a change of a Node object or a removal changes this, and both start a new round.
+                    return null;
+                case AskResult.Replied:
+                    break;
+                case var other:
+                    return term.Failed(other);
+            }
+        }
+    }
+
+    /// <returns>The blocks in the members' Node objects, and the members whose object has none yet.</returns>
+    private (ImmutableArray<NodeBlocks> Blocks, List<NodeName> Waiting) BlocksOf(ImmutableSortedDictionary<NodeName, NodeObservation> objects)
+    {
+        var blocks = ImmutableArray.CreateBuilder<NodeBlocks>();
+        var waiting = new List<NodeName>();
+        foreach (var member in term.Members.Members.Values.Where(m => m.ObjectUid is not null))
+        {
+            // If the object has another uid, it is newer than the member's lease and belongs to the node's next start.
+            if (!objects.TryGetValue(member.Node, out var seen) || seen.ObjectUid != member.ObjectUid)
+                continue;
+            if (seen.PodCidrs.IsEmpty)
+                waiting.Add(member.Node);
+            else
+                blocks.Add(new NodeBlocks(member.Ref, seen.PodCidrs));
+        }
+        return (blocks.ToImmutable(), waiting);
+    }
+}

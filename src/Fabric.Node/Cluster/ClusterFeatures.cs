@@ -1,0 +1,23 @@
+using Fabric.Cluster;
+using Fabric.Node.Options;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Node.Cluster;
+
+/// <summary>What features have added to this node's part in the cluster, in the order of their registration.</summary>
+public sealed record ClusterFeatures(IEnumerable<StreamFollower> Followers, IEnumerable<SingletonControllerFactory> Controllers);
+
+internal static class ClusterFeatureRegistration
+{
+    /// <summary>Every node follows the stream. The feature reads its state from the service <see cref="StreamFollower{TState}"/>.</summary>
+    public static IServiceCollection AddClusterStream<TState>(
+        this IServiceCollection services, ClusterStream<TState> stream, FollowedStream<TState>? history = null)
+        where TState : class => services
+        .AddSingleton(s => new StreamFollower<TState>(stream.Entity, stream.Id(s.GetRequiredService<NodeOptions>().ClusterName), history))
+        .AddSingleton<StreamFollower>(s => s.GetRequiredService<StreamFollower<TState>>());
+
+    /// <summary>The node that holds the singleton lease runs the controller. It is created for each term.</summary>
+    public static IServiceCollection AddSingletonController(
+        this IServiceCollection services, Func<IServiceProvider, SingletonTerm, ISingletonController> create) =>
+        services.AddSingleton<SingletonControllerFactory>(s => term => create(s, term));
+}
