@@ -13,7 +13,7 @@ namespace Fabric.Cluster;
 /// Only the singletons' holder writes this stream; should there be two for a moment, compare-and-set keeps them apart. What was given stays with its
 /// holder whatever becomes of the pool, because clients know the address.
 /// </remarks>
-public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
+public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 {
     public const string PersistenceKind = "addresses";
 
@@ -81,13 +81,38 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
 
     /// <param name="Pools">Those that give addresses, by name.</param>
     /// <param name="Held">Never without a use.</param>
-    public sealed partial record State(
+    public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
         ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,
         ImmutableSortedDictionary<IpAddress, AddressRest> Resting)
     {
+        private AddressIndex? _index;
+
         // The order is ordinal after reading a snapshot too: an order that depends on a culture would differ between nodes.
         public ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools { get; init; } = Pools.WithComparers(StringComparer.Ordinal);
+
+        public ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held
+        {
+            get;
+            init => (field, _index) = (value, null);
+        } = Held;
+
+        public ImmutableSortedDictionary<IpAddress, AddressRest> Resting
+        {
+            get;
+            init => (field, _index) = (value, null);
+        } = Resting;
+
+        /// <summary>Follows from the rest, so no snapshot has it. In a <c>with</c> it comes last: each change of the rest drops it.</summary>
+        internal AddressIndex Index
+        {
+            get => _index ??= AddressIndex.Of(this);
+            init => _index = value;
+        }
+
+        public (IpAddress Address, Use Use)? Find(string holderUid, bool isV6) => Index.Holders.TryGetValue((holderUid, isV6), out var address)
+            ? (address, Held[address].First(u => u.Holder.Uid == holderUid))
+            : null;
 
         /// <summary>How many of a pool's addresses are held, rest, and can be given now.</summary>
         public (int Used, int Resting, long Free) Count(ImmutableArray<AddressRange> ranges)
@@ -118,7 +143,7 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
         Command.RemovePool remove => Done(state.Pools.ContainsKey(remove.Pool)
             ? [new ClusterAddressEvent.AddressPoolRemoved(remove.Pool, remove.Reason)]
             : []),
-        Command.Give give => Give(state, give, at),
+        Command.Give give => AddressAllocator.Give(state, give, at),
         Command.Return back => Done(state.Held.TryGetValue(back.Address, out var uses) && uses.FirstOrDefault(u => u.Holder.Uid == back.Holder.Uid) is { } use
             ? [new ClusterAddressEvent.AddressReturned(back.Address, use.Holder, back.Reason, at)]
             : []),
@@ -154,7 +179,7 @@ public sealed partial class ClusterAddresses : IEntity<ClusterAddresses.State>
         return state with { Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressRest(pool, e.Holder, e.At)) };
     }
 
-    private static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>
+    internal static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>
         state.Held.GetValueOrDefault(address, []).Where(u => u.Holder.Uid != holderUid);
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());

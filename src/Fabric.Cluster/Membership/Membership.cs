@@ -15,7 +15,7 @@ namespace Fabric.Cluster;
 /// member Unreachable. Down needs the node's own farewell, or another node in its place. Removed needs somebody's word, or a time that was set for
 /// it. A removed uid becomes a member again only with a higher incarnation, which its agent takes after learning of the removal.
 /// </remarks>
-public sealed partial class Membership : IEntity<Membership.State>
+public sealed class Membership : IEntity<Membership.State>
 {
     public const string PersistenceKind = "membership";
 
@@ -137,25 +137,26 @@ public sealed partial class Membership : IEntity<Membership.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Observe observe => Observe(state, observe.Leases, at),
+        Command.Observe observe => MemberTransitions.Observe(this, state, observe.Leases, at),
         Command.Lead lead when state.Singleton is { } now && now.NodeUid == lead.Node.Uid && now.Incarnation == lead.Incarnation =>
             Decision.AcceptAndReply(new Reply.Done()),
         Command.Lead lead => Decision.AcceptAndReply(
             new Reply.Done(), new MembershipEvent.SingletonMoved(lead.Node.Node, lead.Node.Uid, lead.Incarnation, at)),
-        Command.Drain drain => Drain(state, drain, at),
-        Command.Remove remove => Remove(state, remove, at),
-        Command.RemoveSilent silent => RemoveSilent(state, silent, at),
-        Command.RemoveDeleted deleted => RemoveDeleted(state, deleted, at),
-        Command.FinalizeUpgrade upgrade => FinalizeUpgrade(state, upgrade, at),
+        Command.Drain drain => MemberRemoval.Drain(state, drain, at),
+        Command.Remove remove => MemberRemoval.Remove(state, remove, at),
+        Command.RemoveSilent silent => MemberRemoval.RemoveSilent(state, silent, at),
+        Command.RemoveDeleted deleted => MemberRemoval.RemoveDeleted(state, deleted, at),
+        Command.FinalizeUpgrade upgrade => ClusterUpgrade.FinalizeUpgrade(state, upgrade, at),
         _ => throw new UnreachableException(command.ToString()),
     };
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        MembershipEvent.MemberJoining x => Read(state, Join(state, new Member(x.Node, x.NodeUid, x.Incarnation, x.UnderlayAddresses, x.Vteps,
-            x.Version, x.EventLevel, IsDrained: false, MemberState.Joining, "its lease appeared", x.Since, x.ObjectUid)), x.Node, x.Since),
-        MembershipEvent.MemberRestarted x => Read(state, With(state, new Member(x.Node, x.NodeUid, x.Incarnation, x.UnderlayAddresses, x.Vteps,
-            x.Version, x.EventLevel, state.Members.GetValueOrDefault(x.Node)?.IsDrained ?? false, MemberState.Joining,
+        MembershipEvent.MemberJoining x => ClusterUpgrade.TrackLevel(state, Join(state, new Member(x.Node, x.NodeUid, x.Incarnation,
+            x.UnderlayAddresses, x.Vteps, x.Version, x.EventLevel, IsDrained: false, MemberState.Joining, "its lease appeared", x.Since, x.ObjectUid)),
+            x.Node, x.Since),
+        MembershipEvent.MemberRestarted x => ClusterUpgrade.TrackLevel(state, With(state, new Member(x.Node, x.NodeUid, x.Incarnation,
+            x.UnderlayAddresses, x.Vteps, x.Version, x.EventLevel, state.Members.GetValueOrDefault(x.Node)?.IsDrained ?? false, MemberState.Joining,
             "its agent restarted", x.Since, x.ObjectUid)), x.Node, x.Since),
         MembershipEvent.MemberUp x => Move(state, x.Node, MemberState.Up, x.Reason, x.Since),
         MembershipEvent.MemberUnreachable x => Move(state, x.Node, MemberState.Unreachable, x.Reason, x.Since),
@@ -164,7 +165,7 @@ public sealed partial class Membership : IEntity<Membership.State>
         MembershipEvent.MemberDrained x => state.Members.TryGetValue(x.Node, out var member) && member.Uid == x.NodeUid
             ? With(state, member with { IsDrained = x.IsDrained })
             : state,
-        MembershipEvent.MemberRemoved x => Read(state, Forget(state, new FormerMember(
+        MembershipEvent.MemberRemoved x => ClusterUpgrade.TrackLevel(state, Forget(state, new FormerMember(
             x.Node, x.NodeUid, x.Incarnation, MemberState.Removed, x.FreesCidrs, x.Reason, x.Since, ObjectUidOf(state, x))), x.Node, x.Since),
         MembershipEvent.SingletonMoved x => state with { Singleton = x },
         MembershipEvent.UpgradeFinalized x => state with { EventLevel = x.Level },
@@ -174,6 +175,13 @@ public sealed partial class Membership : IEntity<Membership.State>
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
     public IEnumerable<Effect> Resume(State state) => [];
+
+    /// <summary>As many as one reads, and the number of the others.</summary>
+    internal static string Some(IReadOnlyCollection<string> names)
+    {
+        const int Shown = 20;
+        return string.Join(", ", names.Take(Shown)) + (names.Count > Shown ? $" and {names.Count - Shown} more" : "");
+    }
 
     /// <summary>The earlier node of the name keeps what it holds until somebody removes it.</summary>
     private static State Join(State state, Member member)

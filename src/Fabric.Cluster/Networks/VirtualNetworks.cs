@@ -14,7 +14,7 @@ namespace Fabric.Cluster;
 /// Operators, nodes and the singletons' holder all write this stream, and its compare-and-set keeps them apart
 /// (docs/decisions/0013-virtual-networks.md). A node keeps what it holds here until it returns it or is removed.
 /// </remarks>
-public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
+public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
 {
     public const string PersistenceKind = "networks";
 
@@ -24,6 +24,9 @@ public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
     public static ClusterStream<State> Stream { get; } = new(new VirtualNetworks(), IsShared: true);
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
+
+    /// <summary>The block size of a subnet unless the operator says otherwise: /26, /120 for IPv6, or all of a smaller subnet.</summary>
+    public static int DefaultBlockPrefixLength(Cidr subnet) => Math.Max(subnet.PrefixLength, subnet.IsV6 ? 120 : 26);
 
     public abstract record Command : ICommand
     {
@@ -167,13 +170,15 @@ public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Create create => Create(state, create),
+        Command.Create create => NetworkCreation.Create(state, create),
         Command.Delete delete => Delete(state, delete.Network),
-        Command.TakeBlocks take => Find(state, take.Network) is { } network ? Take(network, take) : Unknown(state, take.Network),
+        Command.TakeBlocks take => Find(state, take.Network) is { } network ? NetworkBlockAllocator.Take(network, take) : Unknown(state, take.Network),
         Command.ReturnBlocks back => Done(state.Networks.GetValueOrDefault(back.Network)?.Holdings.GetValueOrDefault(back.Node.Uid) is { } held
             ? [new VirtualNetworkEvent.BlocksReturned(back.Network, held.Node, held.Uid, held.Blocks, back.Reason, at)]
             : []),
-        Command.ClaimAddress claim => Find(state, claim.Network) is { } network ? Claimed(network, claim) : Unknown(state, claim.Network),
+        Command.ClaimAddress claim => Find(state, claim.Network) is { } network
+            ? NetworkBlockAllocator.Claimed(network, claim)
+            : Unknown(state, claim.Network),
         Command.ReleaseClaim release => Done(
             state.Networks.GetValueOrDefault(release.Network)?.Claims.GetValueOrDefault(release.Address) is { } claim
                 && claim.Uid == release.Node.Uid && claim.Attachment == release.Attachment
@@ -238,9 +243,9 @@ public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
 
     private static Cidr OnlyOf(IpAddress address) => new(address, address.Width);
 
-    private static Network? Find(State state, NetworkName network) => state.Networks.GetValueOrDefault(network);
+    internal static Network? Find(State state, NetworkName network) => state.Networks.GetValueOrDefault(network);
 
-    private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
+    internal static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
 
     private static Decision Unknown(State state, NetworkName network) => Decision.Reject(RejectionCode.UnknownNetwork,
         $"there is no network '{network}'; there {(state.Networks.IsEmpty ? "is none, fabric network create makes one"
@@ -281,7 +286,7 @@ public sealed partial class VirtualNetworks : IEntity<VirtualNetworks.State>
             .Take(PodCidr.MaxEventsPerCommit),
     ]);
 
-    private static string Names(IReadOnlyCollection<NodeName> nodes)
+    internal static string Names(IReadOnlyCollection<NodeName> nodes)
     {
         const int Shown = 10;
         var names = string.Join(", ", nodes.Take(Shown));

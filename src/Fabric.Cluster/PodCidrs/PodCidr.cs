@@ -13,7 +13,7 @@ namespace Fabric.Cluster;
 /// A node keeps its blocks until <see cref="Command.Free"/>; restarts, silence and absence free nothing. A node that comes back gets its old blocks
 /// again, unless another node has got them meanwhile.
 /// </remarks>
-public sealed partial class PodCidr : IEntity<PodCidr.State>
+public sealed class PodCidr : IEntity<PodCidr.State>
 {
     public const string PersistenceKind = "podcidr";
 
@@ -128,10 +128,10 @@ public sealed partial class PodCidr : IEntity<PodCidr.State>
         Command.Assign when state.Source is null => Decision.Reject(RejectionCode.NotConfigured, "no pod CIDR source has been chosen yet"),
         Command.Assign when state.Source != SourceFabric => Decision.Reject(RejectionCode.SourceFixed,
             $"pod CIDRs come from {state.Source}, so {SourceFabric} assigns none"),
-        Command.Assign assign => Assign(state, assign),
+        Command.Assign assign => PodCidrAllocator.Assign(state, assign),
         Command.Record when state.Source != SourceKubernetes => Decision.Reject(RejectionCode.SourceFixed,
             $"pod CIDRs come from {state.Source ?? "nowhere yet"}, so those of Node objects do not count"),
-        Command.Record record => Record(state, record, at),
+        Command.Record record => KubernetesPodCidrs.Record(state, record, at),
         Command.Free free => Free(state, free, at),
         _ => throw new UnreachableException(command.ToString()),
     };
@@ -139,7 +139,7 @@ public sealed partial class PodCidr : IEntity<PodCidr.State>
     public State Evolve(State state, IEvent e) => e switch
     {
         PodCidrEvent.SourceChosen chosen => state with { Source = chosen.Source },
-        PodCidrEvent.ClusterCidrAdded added => Ease(state with
+        PodCidrEvent.ClusterCidrAdded added => PodCidrAllocator.Ease(state with
         {
             ClusterCidrs = state.ClusterCidrs.Add(new ClusterCidr(added.Cidr, added.NodePrefixLength)),
         }),
@@ -148,7 +148,7 @@ public sealed partial class PodCidr : IEntity<PodCidr.State>
             Assigned = state.Assigned.SetItem(x.NodeUid, new Assignment(x.Node, x.NodeUid, x.Cidrs)),
             Resting = state.Resting.RemoveRange(x.Cidrs),
         },
-        PodCidrEvent.PodCidrFreed freed => Ease(state with
+        PodCidrEvent.PodCidrFreed freed => PodCidrAllocator.Ease(state with
         {
             Assigned = state.Assigned.Remove(freed.NodeUid),
             Resting = state.Resting.SetItems(freed.Cidrs.Select(c => KeyValuePair.Create(c, new Rest(freed.At, freed.NodeUid)))),

@@ -64,7 +64,7 @@ public sealed class UpgradeTests
         again = again with { Lease = again.Lease with { Uid = "another" } };
         Assert.Equal(["MemberUnreachable"], Observe(See("a", New), again));
         Assert.Empty(Observe(See("a", New), again));
-        Assert.Equal(("uid-b", Membership.Outdated("0.9.1")), (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
+        Assert.Equal(("uid-b", ClusterUpgrade.Outdated("0.9.1")), (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
     }
 
     [Fact]

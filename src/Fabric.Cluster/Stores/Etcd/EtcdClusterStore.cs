@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Fabric.Actors;
 using Fabric.Cluster.EtcdApi;
 using Fabric.Messages;
@@ -17,21 +19,24 @@ namespace Fabric.Cluster;
 /// decoded on the caller's.
 /// </para>
 /// </remarks>
-public sealed partial class EtcdClusterStore : IClusterStore
+public sealed class EtcdClusterStore : IClusterStore
 {
     public static readonly TimeSpan AttemptDeadline = TimeSpan.FromSeconds(2);
 
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(6);
 
-    /// <summary>The most times that a head may move during one write. It moves more than a few times only if something keeps moving it.</summary>
-    private const int MaxHeadMoves = 16;
+    private const int FirstPage = 16;
+    private const int LargestPage = 512;
+    private const long PageBytes = 2 << 20;
 
     private readonly StoreLoop _loop;
     private readonly EtcdKeys _keys;
     private readonly EtcdClient _client;
     private readonly EtcdWatches _watches;
     private readonly TimeProvider _time;
-    private readonly Dictionary<PersistenceId, KnownHead> _heads = [];
+    private readonly EtcdHeads _heads;
+    private readonly EtcdSnapshots _snapshots;
+    private readonly EtcdLeases _leases;
     private Task _watching = Task.CompletedTask;
 
     private EtcdClusterStore(EtcdOptions options, string cluster, TimeProvider time, EventLoop? loop)
@@ -41,10 +46,13 @@ public sealed partial class EtcdClusterStore : IClusterStore
         _keys = new EtcdKeys(options.Prefix, cluster);
         _client = new EtcdClient(options, time, AttemptDeadline, Deadline);
         _watches = new EtcdWatches(_client, time, _keys);
+        _heads = new EtcdHeads(_client, _keys);
+        _snapshots = new EtcdSnapshots(_client, _keys, _heads);
+        _leases = new EtcdLeases(_client, _keys, _watches, _loop, time);
         _client.Failed = _watches.Suspect;
         _client.WentBack = _ =>
         {
-            _heads.Clear();
+            _heads.ClearCache();
             _watches.LoseAll();
         };
     }
@@ -70,6 +78,104 @@ public sealed partial class EtcdClusterStore : IClusterStore
         return await _loop.RunAsync(token => TryAppendAsync(append, commit, token), null, cancellationToken);
     }
 
+    public async ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) => await _loop.TryAsync(
+        $"read {stream}", async token => (await _heads.ReadAsync(stream, token)).Head.For(stream), null, cancellationToken);
+
+    public async IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var next = Math.Max(fromSequenceNr, 1);
+        var commits = FirstPage;
+        while (true)
+        {
+            var (from, limit) = (next, commits);
+            var page = await _loop.TryAsync($"read {stream}", token => ReadPageAsync(stream, from, limit, token), null, cancellationToken);
+            foreach (var e in page.Events)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return e;
+            }
+            if (!page.More)
+                yield break;
+            (next, commits) = (page.Next, page.NextLimit);
+        }
+    }
+
+    public async IAsyncEnumerable<EventEnvelope> WatchAsync(PersistenceId stream, long fromSequenceNr,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var next = Math.Max(fromSequenceNr, 1);
+        var commits = FirstPage;
+        EtcdWatch? watch = null;
+        try
+        {
+            while (true)
+            {
+                ImmutableArray<EventEnvelope> events;
+                if (watch is null)
+                {
+                    var (from, limit) = (next, commits);
+                    (var page, watch) = await _loop.TryAsync(
+                        $"watch {stream}", token => ReadOrWatchAsync(stream, from, limit, token), null, cancellationToken);
+                    if (page.Available > next)
+                        throw new StreamGapException(stream, next, page.Available);
+                    if (page.Available < next && page.Events.IsEmpty)
+                    {
+                        throw new JournalException($"watch {stream}", $"it ends at event {page.Available - 1}, but event {next - 1} was there before: "
+                            + "was etcd restored from a backup?", isTransient: true);
+                    }
+                    (events, commits) = (page.Events, page.NextLimit);
+                }
+                else
+                {
+                    var (from, on) = (next, watch);
+                    var news = await _loop.RunAsync(token => NextAsync(stream, on, from, token), null, cancellationToken);
+                    if (news is null)
+                    {
+                        Forget(watch);
+                        watch = null;
+                        continue;
+                    }
+                    events = news.Value;
+                }
+                foreach (var e in events)
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    yield return e;
+                    next = e.SequenceNr + 1;
+                }
+            }
+        }
+        finally
+        {
+            Forget(watch);
+        }
+    }
+
+    public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) => await _loop.TryAsync(
+        $"read snapshot of {stream}", token => _snapshots.ReadAsync(stream, token), null, cancellationToken);
+
+    public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
+    {
+        AppendChecks.Check(snapshot);
+        await _loop.TryAsync($"save snapshot of {snapshot.Stream}", token => _snapshots.SaveAsync(snapshot, token), null, cancellationToken);
+    }
+
+    public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) => await _loop.TryAsync(
+        $"prune {stream}", token => _snapshots.PruneAsync(stream, throughSequenceNr, token), null, cancellationToken);
+
+    public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
+        CancellationToken cancellationToken) => _leases.PutLeaseAsync(name, value, duration, expectedVersion, cancellationToken);
+
+    public ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken) =>
+        _leases.DeleteLeaseAsync(name, expectedVersion, cancellationToken);
+
+    public ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken) =>
+        _leases.ReadLeasesAsync(prefix, cancellationToken);
+
+    public IAsyncEnumerable<LeaseChanges> WatchLeasesAsync(string prefix, CancellationToken cancellationToken) =>
+        _leases.WatchLeasesAsync(prefix, cancellationToken);
+
     public async ValueTask DisposeAsync()
     {
         if (!await _loop.CloseAsync(_watches.FailAll, () => _watching))
@@ -83,22 +189,22 @@ public sealed partial class EtcdClusterStore : IClusterStore
         try
         {
             var stream = append.Stream;
-            if (!_heads.TryGetValue(stream, out var known) || known.Head.Last != append.ExpectedSequenceNr)
-                known = await ReadKnownAsync(stream, cancellationToken);
-            for (var moves = 0; moves < MaxHeadMoves; moves++)
+            if (_heads.Cached(stream) is not { } known || known.Head.Last != append.ExpectedSequenceNr)
+                known = await _heads.ReadAsync(stream, cancellationToken);
+            for (var moves = 0; moves < EtcdHeads.MaxMoves; moves++)
             {
                 if (known.Head.Last != append.ExpectedSequenceNr)
                     return new AppendOutcome.Conflict(known.Head.For(stream));
                 var moved = EtcdRecords.Moved(known.Head, stream, append.LastSequenceNr, append.CommitId);
                 var put = EtcdRequests.Put(_keys.Commit(stream, append.LastSequenceNr), commit);
-                var (done, now) = await MoveHeadAsync(stream, known, moved, put, cancellationToken);
+                var (done, now) = await _heads.MoveAsync(stream, known, moved, put, cancellationToken);
                 // The connection may have sent the request again after it saw no answer. The second request then conflicts with the first.
                 if (done || now.Head.Last == moved.Last && now.Head.Commit == moved.Commit)
                     return new AppendOutcome.Appended(now.Head.For(stream), 0);
                 // A snapshot or a pruning moves the head too, without adding an event.
                 known = now;
             }
-            return new AppendOutcome.Unknown($"others changed the head of {stream} {MaxHeadMoves} times meanwhile");
+            return new AppendOutcome.Unknown($"others changed the head of {stream} {EtcdHeads.MaxMoves} times meanwhile");
         }
         catch (EtcdException e)
         {
@@ -110,34 +216,80 @@ public sealed partial class EtcdClusterStore : IClusterStore
         }
     }
 
-    /// <summary>Replaces the known head, if it is still the stored one.</summary>
-    /// <returns>Whether it is done, and the head as it is now.</returns>
-    private async Task<(bool Done, KnownHead Now)> MoveHeadAsync(
-        PersistenceId stream, KnownHead known, EtcdHead moved, RequestOp? with, CancellationToken cancellationToken)
+    /// <summary>Reads a page, and watches from there on if it is the last one.</summary>
+    private async Task<(Page Page, EtcdWatch? Watch)> ReadOrWatchAsync(
+        PersistenceId stream, long from, int limit, CancellationToken cancellationToken)
     {
-        var key = _keys.Head(stream);
-        var put = EtcdRequests.Put(key, EtcdRecords.Encode(moved));
-        _heads.Remove(stream);
-        var answer = await _client.TxnAsync(new TxnRequest
+        while (true)
         {
-            Compare = { EtcdRequests.IsAt(key, known.ModRevision) },
-            Success = { with is null ? [put] : (RequestOp[])[put, with] },
-            Failure = { EtcdRequests.Get(key) },
-        }, cancellationToken);
-        var now = answer.Succeeded
-            ? new KnownHead(moved, answer.Header.Revision)
-            : Known(stream, answer.Responses[0].ResponseRange);
-        _heads[stream] = now;
-        return (answer.Succeeded, now);
+            var page = await ReadPageAsync(stream, from, limit, cancellationToken);
+            if (page.More || page.Available > from)
+                return (page, null);
+            // The watches of other streams may have seen more than this read. A new read sees at least as much as they have.
+            if (_watches.AddCommits(_keys.CommitPrefix(stream), page.Revision + 1) is { } watch)
+                return (page, watch);
+        }
     }
 
-    private async Task<KnownHead> ReadKnownAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        _heads[stream] = Known(stream, await _client.RangeAsync(new RangeRequest { Key = _keys.Head(stream) }, cancellationToken));
+    private void Forget(EtcdWatch? watch)
+    {
+        if (watch is not null)
+            _loop.Post(() => _watches.RemoveCommits(watch));
+    }
 
-    private static KnownHead Known(PersistenceId stream, RangeResponse answer) => answer.Kvs is [var row, ..]
-        ? new KnownHead(EtcdRecords.DecodeHead(stream, row.Value.Span), row.ModRevision)
-        : new KnownHead(EtcdHead.Empty, 0);
+    /// <returns>Null if the changes do not continue from <paramref name="next"/>, so that the stream must be read again.</returns>
+    private async Task<ImmutableArray<EventEnvelope>?> NextAsync(
+        PersistenceId stream, EtcdWatch watch, long next, CancellationToken cancellationToken)
+    {
+        if (await watch.NextAsync(_time, Timeout.InfiniteTimeSpan, cancellationToken) is not { } changes)
+            return null;
+        var events = ImmutableArray.CreateBuilder<EventEnvelope>();
+        foreach (var change in changes)
+        {
+            foreach (var e in EtcdRecords.Decode(stream, change.Kv).Where(e => e.SequenceNr >= next))
+            {
+                if (e.SequenceNr != next)
+                    return null;
+                events.Add(e);
+                next++;
+            }
+        }
+        return events.ToImmutable();
+    }
 
-    /// <param name="ModRevision">0: there is no head yet.</param>
-    private sealed record KnownHead(EtcdHead Head, long ModRevision);
+    private async Task<Page> ReadPageAsync(PersistenceId stream, long from, int limit, CancellationToken cancellationToken)
+    {
+        // Head and commits are read at one revision, so what is missing before the head's number has been pruned.
+        var answer = await _client.TxnAsync(new TxnRequest
+        {
+            Success =
+            {
+                EtcdRequests.Get(_keys.Head(stream)),
+                new RequestOp
+                {
+                    RequestRange = new RangeRequest { Key = _keys.Commit(stream, from), RangeEnd = _keys.CommitsEnd(stream), Limit = limit },
+                },
+            },
+        }, cancellationToken);
+        var known = EtcdHeads.Decode(stream, answer.Responses[0].ResponseRange);
+        var range = answer.Responses[1].ResponseRange;
+        var rows = range.Kvs;
+        var first = Math.Max(from, known.Head.Pruned + 1);
+        ImmutableArray<EventEnvelope> events = [.. rows.SelectMany(row => EtcdRecords.Decode(stream, row)).Where(e => e.SequenceNr >= first)];
+        var bytes = rows.Sum(row => (long)row.Value.Length);
+        var nextLimit = rows.Count == 0 ? limit : (int)Math.Clamp(PageBytes / Math.Max(1, bytes / rows.Count), 2, LargestPage);
+        return new Page(
+            events,
+            events.IsEmpty ? known.Head.Last + 1 : events[0].SequenceNr,
+            events.IsEmpty ? first : events[^1].SequenceNr + 1,
+            range.More,
+            nextLimit,
+            answer.Header.Revision);
+    }
+
+    /// <param name="Available">The first existing event from the requested number on. If there is none, the number after the head's.</param>
+    /// <param name="Next">Where the next page begins.</param>
+    /// <param name="NextLimit">How many commits it should take, going by the size of these.</param>
+    private sealed record Page(
+        ImmutableArray<EventEnvelope> Events, long Available, long Next, bool More, int NextLimit, long Revision);
 }

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -18,7 +20,7 @@ namespace Fabric.Cluster;
 /// file must be on a local disk: WAL needs shared memory (sqlite.org/wal.html).
 /// </para>
 /// </remarks>
-public sealed partial class SqliteClusterStore : IClusterStore
+public sealed class SqliteClusterStore : IClusterStore
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(2);
 
@@ -27,54 +29,26 @@ public sealed partial class SqliteClusterStore : IClusterStore
     private readonly Lock _gate = new();
     private readonly SqliteConnection _connection;
     private readonly JournalRows _rows;
-    private readonly SqliteStatement _newHead;
-    private readonly SqliteStatement _moveHead;
-    private readonly SqliteStatement _insert;
+    private readonly SqliteStreamTables _streams;
+    private readonly SqliteLeaseTable _leases;
+    private readonly SqliteStatement _dataVersion;
     private readonly SqliteStatement _begin;
     private readonly SqliteStatement _commit;
     private readonly EventLoop? _loop;
-    private readonly string _prefix;
+    private readonly ChangeSignal _changed = new();
     private readonly ITimer _poll;
+    private long _lastDataVersion;
     private bool _isClosed;
 
     private SqliteClusterStore(SqliteConnection connection, string cluster, TimeProvider time, EventLoop? loop)
     {
         _connection = connection;
         _loop = loop;
-        _prefix = $"{cluster}/";
-        _rows = new JournalRows(connection, _prefix);
+        _rows = new JournalRows(connection, $"{cluster}/");
         _begin = connection.Prepare("BEGIN IMMEDIATE");
         _commit = connection.Prepare("COMMIT");
-        _newHead = connection.Prepare("""
-            INSERT INTO head(last_sequence_nr, writer, incarnation, counter, crc32c, pid) VALUES(?1, ?2, ?3, ?4, ?5, ?6)
-            """);
-        _moveHead = connection.Prepare("""
-            UPDATE head SET last_sequence_nr = ?1, writer = ?2, incarnation = ?3, counter = ?4, crc32c = ?5 WHERE pid = ?6
-            """);
-        _insert = connection.Prepare($"""
-            INSERT INTO event({JournalRows.EventColumns})
-            VALUES(NULL, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)
-            """);
-        _events = connection.Prepare($"""
-            SELECT {JournalRows.EventColumns} FROM event WHERE pid = ?1 AND sequence_nr >= ?2 ORDER BY sequence_nr LIMIT ?3
-            """);
-        _saveSnapshot = connection.Prepare("""
-            INSERT OR REPLACE INTO snapshot(pid, sequence_nr, manifest, hlc, crc32c, payload) VALUES(?1, ?2, ?3, ?4, ?5, ?6)
-            """);
-        _dropSnapshots = connection.Prepare("DELETE FROM snapshot WHERE pid = ?1 AND sequence_nr < ?2");
-        _prune = connection.Prepare("DELETE FROM event WHERE pid = ?1 AND sequence_nr <= ?2");
-        _lease = connection.Prepare("SELECT name, version, duration_ms, value FROM lease WHERE name = ?1");
-        _leases = connection.Prepare("""
-            SELECT name, version, duration_ms, value FROM lease
-            WHERE version > ?2 AND substr(name, 1, length(?1)) = ?1 ORDER BY name
-            """);
-        _nextLeaseVersion = connection.Prepare(
-            "UPDATE meta SET value = value + 1 WHERE key = 'lease_version' RETURNING value");
-        _leaseVersion = connection.Prepare("SELECT value FROM meta WHERE key = 'lease_version'");
-        _putLease = connection.Prepare("""
-            INSERT INTO lease(name, version, duration_ms, value) VALUES(?1, ?2, ?3, ?4)
-            ON CONFLICT(name) DO UPDATE SET version = excluded.version, duration_ms = excluded.duration_ms, value = excluded.value
-            """);
+        _streams = new SqliteStreamTables(connection, _rows);
+        _leases = new SqliteLeaseTable(connection, $"{cluster}/");
         _dataVersion = connection.Prepare("PRAGMA data_version");
         _lastDataVersion = _dataVersion.Scalar() ?? 0;
         _poll = time.CreateTimer(_ => Poll(), null, PollInterval, PollInterval);
@@ -105,7 +79,101 @@ public sealed partial class SqliteClusterStore : IClusterStore
     public ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
         AppendChecks.Check(append);
-        return Write<AppendOutcome>(() => Apply(append), reason => new AppendOutcome.Unknown(reason), cancellationToken);
+        return Write<AppendOutcome>(() => _streams.Apply(append), reason => new AppendOutcome.Unknown(reason), cancellationToken);
+    }
+
+    public ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
+        Read(() => _rows.Head(stream), cancellationToken);
+
+    public async IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var from = fromSequenceNr;
+            var events = await Read(() => _streams.Events(stream, from), cancellationToken);
+            foreach (var e in events)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return e;
+            }
+            if (events.Count < SqliteStreamTables.EventsPerRead)
+                yield break;
+            fromSequenceNr = events[^1].SequenceNr + 1;
+        }
+    }
+
+    public async IAsyncEnumerable<EventEnvelope> WatchAsync(PersistenceId stream, long fromSequenceNr,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var next = Math.Max(fromSequenceNr, 1);
+        while (true)
+        {
+            var seen = _changed.Count;
+            var from = next;
+            // The head is read first, so that an append by another process in between never looks like a gap.
+            var (last, events) = await Read(() => (_rows.Head(stream).LastSequenceNr, _streams.Events(stream, from)), cancellationToken);
+            var available = events.Count > 0 ? events[0].SequenceNr : last + 1;
+            if (available > next)
+                throw new StreamGapException(stream, next, available);
+            foreach (var e in events)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                yield return e;
+                next++;
+            }
+            if (events.Count == 0)
+                await _changed.WaitAsync(seen, cancellationToken);
+        }
+    }
+
+    public ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) =>
+        Read(() => _rows.Snapshot(stream, long.MaxValue), cancellationToken);
+
+    public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
+    {
+        AppendChecks.Check(snapshot);
+        await Run(() => Transact(() => _streams.SaveSnapshot(snapshot)), cancellationToken);
+    }
+
+    public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
+        await Run(() => Transact(() => _streams.Prune(stream, throughSequenceNr)), cancellationToken);
+
+    public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
+        CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
+        return Write(() => _leases.Write(name, duration, value, expectedVersion), Unknown, cancellationToken);
+    }
+
+    public ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken) =>
+        Write(() => _leases.Write(name, TimeSpan.Zero, null, expectedVersion), Unknown, cancellationToken);
+
+    public async ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken)
+    {
+        var changes = await Read(() => _leases.ChangesSince(prefix, 0), cancellationToken);
+        return [.. changes.Select(c => c.Lease).OfType<Lease>()];
+    }
+
+    public async IAsyncEnumerable<LeaseChanges> WatchLeasesAsync(string prefix,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var known = -1L;
+        while (true)
+        {
+            var seen = _changed.Count;
+            var since = Math.Max(known, 0);
+            // The counter is read first. A lease that is written in between has a higher version and comes again, which does no harm.
+            var (version, changes) = await Read(
+                () => (_leases.ReadVersion(), _leases.ChangesSince(prefix, since)), cancellationToken);
+            if (known < 0)
+                yield return new LeaseChanges(true, [.. changes.Where(c => c.Lease is not null)]);
+            else if (!changes.IsEmpty)
+                yield return new LeaseChanges(false, changes);
+            known = version;
+            await _changed.WaitAsync(seen, cancellationToken);
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -121,44 +189,29 @@ public sealed partial class SqliteClusterStore : IClusterStore
         _changed.Raise();
     }
 
-    private AppendOutcome Apply(Append append)
-    {
-        var head = _rows.Head(append.Stream);
-        if (head.LastSequenceNr != append.ExpectedSequenceNr)
-            return new AppendOutcome.Conflict(head);
-        var commit = append.CommitId;
-        var stream = append.Stream.Value;
-        var pid = _rows.Streams.Intern(stream);
-        var writer = _rows.Writers.Intern(commit.Writer);
-        foreach (var e in append.Events)
-            Insert(e, pid, writer);
-        (head.LastCommitId is null ? _newHead : _moveHead)
-            .Bind(1, append.LastSequenceNr).Bind(2, writer).Bind(3, commit.Incarnation).Bind(4, commit.Counter)
-            .Bind(5, JournalRows.HeadChecksum(stream, append.LastSequenceNr, commit))
-            .Bind(6, pid)
-            .Run();
-        return new AppendOutcome.Appended(
-            new StreamHead(append.Stream, append.LastSequenceNr, commit, head.SnapshotSequenceNr), 0);
-    }
+    private static LeaseOutcome Unknown(string reason) => new LeaseOutcome.Unknown(reason);
 
-    private void Insert(EventEnvelope e, long pid, long writer)
+    private void Poll()
     {
-        _insert.Bind(1, pid).Bind(2, e.SequenceNr).Bind(3, writer).Bind(4, e.CommitId.Incarnation).Bind(5, e.CommitId.Counter)
-            .Bind(6, (long)e.Hlc.Bits).Bind(7, e.WallTime.ToUnixTimeMilliseconds()).Bind(8, _rows.Manifests.Intern(e.Manifest))
-            .Bind(13, e.Crc32C).BindPinned(14, e.Payload);
-        if (e.Correlation == CorrelationId.None)
-            _insert.BindNull(9);
-        else
-            _insert.Bind(9, e.Correlation.Value);
-        if (e.Causation is { } cause)
-            _insert.Bind(10, _rows.Streams.Intern(cause.Stream.Value)).Bind(11, cause.SequenceNr);
-        else
-            _insert.BindNull(10).BindNull(11);
-        if (e.ObjectRef is { } o)
-            _insert.Bind(12, JournalRows.TextOf(o));
-        else
-            _insert.BindNull(12);
-        _insert.Run();
+        // Another call is using this connection. It raises the signal itself, or the next tick finds the change.
+        if (!_gate.TryEnter())
+            return;
+        try
+        {
+            if (_isClosed || _dataVersion.Scalar() is { } version && version == _lastDataVersion)
+                return;
+            _lastDataVersion = _dataVersion.Scalar() ?? 0;
+        }
+        catch (JournalException)
+        {
+            // The watchers are woken, so that their own reads fail and give the reason.
+            _lastDataVersion = -1;
+        }
+        finally
+        {
+            _gate.Exit();
+        }
+        _changed.Raise();
     }
 
     /// <summary>Carries out a write as one transaction.</summary>

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.PodCidr;
 
 namespace Fabric.Cluster;
 
 /// <summary>How blocks are taken over from Kubernetes' own allocator: in order, each only if nobody else holds any of it.</summary>
-public sealed partial class PodCidr
+internal static class KubernetesPodCidrs
 {
-    private static Decision Record(State state, Command.Record record, DateTimeOffset at)
+    public static Decision Record(State state, Command.Record record, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var refused = ImmutableArray.CreateBuilder<(NodeName, string)>();

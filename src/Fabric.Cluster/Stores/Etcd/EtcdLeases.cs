@@ -8,7 +8,7 @@ namespace Fabric.Cluster;
 /// <summary>
 /// Leases: plain keys, whose mod revision is the version (docs/decisions/0010-etcd-leases-are-plain-keys.md).
 /// </summary>
-public sealed partial class EtcdClusterStore
+internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches watches, StoreLoop loop, TimeProvider time)
 {
     /// <summary>The duration that is assumed while no known lease has one.</summary>
     private static readonly TimeSpan UsualDuration = TimeSpan.FromSeconds(10);
@@ -20,17 +20,17 @@ public sealed partial class EtcdClusterStore
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
-        var put = EtcdRequests.Put(_keys.Lease(name), EtcdRecords.EncodeLease(value, duration));
-        return await _loop.RunAsync(token => WriteLeaseAsync(name, put, expectedVersion, token), null, cancellationToken);
+        var put = EtcdRequests.Put(keys.Lease(name), EtcdRecords.EncodeLease(value, duration));
+        return await loop.RunAsync(token => WriteLeaseAsync(name, put, expectedVersion, token), null, cancellationToken);
     }
 
     public async ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken)
     {
-        var delete = EtcdRequests.Delete(_keys.Lease(name));
-        return await _loop.RunAsync(token => WriteLeaseAsync(name, delete, expectedVersion, token), null, cancellationToken);
+        var delete = EtcdRequests.Delete(keys.Lease(name));
+        return await loop.RunAsync(token => WriteLeaseAsync(name, delete, expectedVersion, token), null, cancellationToken);
     }
 
-    public async ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken) => await _loop.TryAsync(
+    public async ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken) => await loop.TryAsync(
         $"read leases {prefix}", async token => (await ListAsync(prefix, token)).Leases, null, cancellationToken);
 
     public async IAsyncEnumerable<LeaseChanges> WatchLeasesAsync(string prefix,
@@ -39,12 +39,12 @@ public sealed partial class EtcdClusterStore
         EtcdLeaseWatch? watch = null;
         try
         {
-            (var leases, watch) = await _loop.TryAsync($"watch leases {prefix}", token => ListAndWatchAsync(prefix, token), null, cancellationToken);
+            (var leases, watch) = await loop.TryAsync($"watch leases {prefix}", token => ListAndWatchAsync(prefix, token), null, cancellationToken);
             var (on, silence) = (watch, Silence(leases.Select(l => l.Duration)));
             yield return new LeaseChanges(true, [.. leases.Select(l => new LeaseChange(l.Name, l))]);
             while (true)
             {
-                var changes = await _loop.TryAsync(
+                var changes = await loop.TryAsync(
                     $"watch leases {prefix}", token => NextLeasesAsync(prefix, on, silence, token), null, cancellationToken);
                 silence = Silence(changes.Select(c => c.Lease?.Duration ?? UsualDuration).Append(silence * 2));
                 yield return new LeaseChanges(false, changes);
@@ -53,17 +53,17 @@ public sealed partial class EtcdClusterStore
         finally
         {
             if (watch is not null)
-                _loop.Post(() => _watches.RemoveLeases(watch));
+                loop.Post(() => watches.RemoveLeases(watch));
         }
     }
 
     private async Task<LeaseOutcome> WriteLeaseAsync(
         string name, RequestOp write, long expectedVersion, CancellationToken cancellationToken)
     {
-        var key = _keys.Lease(name);
+        var key = keys.Lease(name);
         try
         {
-            var answer = await _client.TxnAsync(new TxnRequest
+            var answer = await client.TxnAsync(new TxnRequest
             {
                 Compare = { EtcdRequests.IsAt(key, expectedVersion) },
                 Success = { write },
@@ -82,14 +82,14 @@ public sealed partial class EtcdClusterStore
 
     private async Task<(ImmutableArray<Lease> Leases, long Revision)> ListAsync(string prefix, CancellationToken cancellationToken)
     {
-        var answer = await _client.RangeAsync(new RangeRequest { Key = _keys.Lease(prefix), RangeEnd = _keys.LeasesEnd(prefix) }, cancellationToken);
-        return ([.. answer.Kvs.Select(row => EtcdRecords.DecodeLease(_keys.LeaseName(row.Key), row))], answer.Header.Revision);
+        var answer = await client.RangeAsync(new RangeRequest { Key = keys.Lease(prefix), RangeEnd = keys.LeasesEnd(prefix) }, cancellationToken);
+        return ([.. answer.Kvs.Select(row => EtcdRecords.DecodeLease(keys.LeaseName(row.Key), row))], answer.Header.Revision);
     }
 
     private async Task<(ImmutableArray<Lease> Leases, EtcdLeaseWatch Watch)> ListAndWatchAsync(string prefix, CancellationToken cancellationToken)
     {
         var (leases, revision) = await ListAsync(prefix, cancellationToken);
-        return (leases, _watches.AddLeases(_keys.Lease(prefix), _keys.LeasesEnd(prefix), revision + 1, _loop.Life));
+        return (leases, watches.AddLeases(keys.Lease(prefix), keys.LeasesEnd(prefix), revision + 1, loop.Life));
     }
 
     /// <exception cref="EtcdException">The watch misses changes.</exception>
@@ -98,16 +98,16 @@ public sealed partial class EtcdClusterStore
     {
         while (true)
         {
-            var changes = await watch.Watch.NextAsync(_time, silence, cancellationToken);
+            var changes = await watch.Watch.NextAsync(time, silence, cancellationToken);
             if (changes is { IsEmpty: true } && await HasChangedAsync(prefix, watch, cancellationToken))
             {
                 // The change may be on its way. If it does not come, the connection is dead, or the member is behind the others.
-                changes = await watch.Watch.NextAsync(_time, AttemptDeadline, cancellationToken);
+                changes = await watch.Watch.NextAsync(time, EtcdClusterStore.AttemptDeadline, cancellationToken);
                 if (changes is { IsEmpty: true })
                 {
                     const string Deaf = "the watch has missed changes of leases";
                     watch.Feed.Restart(Deaf);
-                    throw new EtcdException(_client.Current, Deaf, EtcdFault.Member, isSurelyUndone: true);
+                    throw new EtcdException(client.Current, Deaf, EtcdFault.Member, isSurelyUndone: true);
                 }
             }
             if (changes is not { } news)
@@ -120,16 +120,16 @@ public sealed partial class EtcdClusterStore
     // A watcher of leases takes silence for a dead holder, so one small request checks the silence.
     private async Task<bool> HasChangedAsync(string prefix, EtcdLeaseWatch watch, CancellationToken cancellationToken)
     {
-        var answer = await _client.RangeAsync(new RangeRequest
+        var answer = await client.RangeAsync(new RangeRequest
         {
-            Key = _keys.Lease(prefix), RangeEnd = _keys.LeasesEnd(prefix), Limit = 1, MinModRevision = watch.Feed.NextRevision, KeysOnly = true,
+            Key = keys.Lease(prefix), RangeEnd = keys.LeasesEnd(prefix), Limit = 1, MinModRevision = watch.Feed.NextRevision, KeysOnly = true,
         }, cancellationToken);
         return answer.Kvs.Count > 0;
     }
 
     private LeaseChange Change(Event e)
     {
-        var name = _keys.LeaseName(e.Kv.Key);
+        var name = keys.LeaseName(e.Kv.Key);
         return new LeaseChange(name, e.Type == Event.Types.EventType.Delete ? null : EtcdRecords.DecodeLease(name, e.Kv));
     }
 

@@ -7,30 +7,18 @@ using Google.Protobuf;
 namespace Fabric.Cluster;
 
 /// <summary>Snapshots and pruning. A snapshot is stored before the head refers to it, and deleted after the head no longer does.</summary>
-public sealed partial class EtcdClusterStore
+internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads heads)
 {
     private const int PartBytes = 1 << 20;
     private const int PartsPerRead = 4;
     private const int DigestBytes = 8;
 
-    public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) => await _loop.TryAsync(
-        $"read snapshot of {stream}", token => ReadAnySnapshotAsync(stream, token), null, cancellationToken);
-
-    public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
-    {
-        AppendChecks.Check(snapshot);
-        await _loop.TryAsync($"save snapshot of {snapshot.Stream}", token => SaveAsync(snapshot, token), null, cancellationToken);
-    }
-
-    public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) => await _loop.TryAsync(
-        $"prune {stream}", token => DropAsync(stream, throughSequenceNr, token), null, cancellationToken);
-
-    private async Task<Snapshot?> ReadAnySnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
+    public async Task<Snapshot?> ReadAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
         EtcdSnapshotRef? missing = null;
         while (true)
         {
-            if ((await ReadKnownAsync(stream, cancellationToken)).Head.Snapshot is not { } stored)
+            if ((await heads.ReadAsync(stream, cancellationToken)).Head.Snapshot is not { } stored)
                 return null;
             if (stored == missing)
                 throw Damaged(stream, $"the snapshot at {stored.SequenceNr}, to which its head refers, is incomplete");
@@ -53,10 +41,10 @@ public sealed partial class EtcdClusterStore
         for (var part = 0; part < stored.Parts; part += PartsPerRead)
         {
             var count = Math.Min(PartsPerRead, stored.Parts - part);
-            var answer = await _client.RangeAsync(new RangeRequest
+            var answer = await client.RangeAsync(new RangeRequest
             {
-                Key = _keys.SnapshotPart(stream, stored.SequenceNr, stored.Digest, part),
-                RangeEnd = _keys.SnapshotPart(stream, stored.SequenceNr, stored.Digest, part + count),
+                Key = keys.SnapshotPart(stream, stored.SequenceNr, stored.Digest, part),
+                RangeEnd = keys.SnapshotPart(stream, stored.SequenceNr, stored.Digest, part + count),
             }, cancellationToken);
             if (answer.Kvs.Count != count)
                 return null;
@@ -66,13 +54,13 @@ public sealed partial class EtcdClusterStore
         return payload.ToArray();
     }
 
-    private async Task<bool> SaveAsync(Snapshot snapshot, CancellationToken cancellationToken)
+    public async Task<bool> SaveAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
         var stream = snapshot.Stream;
-        var known = await ReadKnownAsync(stream, cancellationToken);
+        var known = await heads.ReadAsync(stream, cancellationToken);
         var reference = Reference(snapshot);
         var isWritten = false;
-        for (var moves = 0; moves < MaxHeadMoves; moves++)
+        for (var moves = 0; moves < EtcdHeads.MaxMoves; moves++)
         {
             if (snapshot.SequenceNr > known.Head.Last)
                 throw AppendChecks.SnapshotAhead(snapshot, known.Head.Last);
@@ -84,14 +72,14 @@ public sealed partial class EtcdClusterStore
             // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
             var previous = known.Head.SnapshotNr == snapshot.SequenceNr ? known.Head.Previous : known.Head.SnapshotNr;
             var moved = known.Head with { Snapshot = reference, Previous = previous };
-            (var done, known) = await MoveHeadAsync(stream, known, moved, null, cancellationToken);
+            (var done, known) = await heads.MoveAsync(stream, known, moved, null, cancellationToken);
             if (!done && known.Head.Snapshot != reference)
                 continue;
             // Numbers only grow, so a late deletion removes nothing that a later head refers to.
-            await DeleteAsync(_keys.SnapshotsBegin(stream), _keys.SnapshotsAt(stream, previous), cancellationToken);
+            await DeleteAsync(keys.SnapshotsBegin(stream), keys.SnapshotsAt(stream, previous), cancellationToken);
             return true;
         }
-        throw new JournalException($"save snapshot of {stream}", $"others changed its head {MaxHeadMoves} times meanwhile", isTransient: true);
+        throw new JournalException($"save snapshot of {stream}", $"others changed its head {EtcdHeads.MaxMoves} times meanwhile", isTransient: true);
     }
 
     private async Task WritePartsAsync(Snapshot snapshot, EtcdSnapshotRef reference, CancellationToken cancellationToken)
@@ -99,31 +87,31 @@ public sealed partial class EtcdClusterStore
         for (var part = 0; part < reference.Parts; part++)
         {
             var bytes = snapshot.Payload.Slice(part * PartBytes, Math.Min(PartBytes, snapshot.Payload.Length - part * PartBytes));
-            var key = _keys.SnapshotPart(snapshot.Stream, snapshot.SequenceNr, reference.Digest, part);
-            await _client.TxnAsync(new TxnRequest { Success = { EtcdRequests.Put(key, bytes) } }, cancellationToken);
+            var key = keys.SnapshotPart(snapshot.Stream, snapshot.SequenceNr, reference.Digest, part);
+            await client.TxnAsync(new TxnRequest { Success = { EtcdRequests.Put(key, bytes) } }, cancellationToken);
         }
     }
 
-    private async Task<bool> DropAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
+    public async Task<bool> PruneAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
     {
-        var known = await ReadKnownAsync(stream, cancellationToken);
-        for (var moves = 0; moves < MaxHeadMoves; moves++)
+        var known = await heads.ReadAsync(stream, cancellationToken);
+        for (var moves = 0; moves < EtcdHeads.MaxMoves; moves++)
         {
             if (known.Head.SnapshotNr < through)
                 throw AppendChecks.PruneWithoutSnapshot(stream, through, known.Head.SnapshotNr);
             var done = known.Head.Pruned >= through;
             if (!done)
-                (done, known) = await MoveHeadAsync(stream, known, known.Head with { Pruned = through }, null, cancellationToken);
+                (done, known) = await heads.MoveAsync(stream, known, known.Head with { Pruned = through }, null, cancellationToken);
             if (!done && known.Head.Pruned < through)
                 continue;
             // The commit with the last pruned event may also hold later ones, and then stays.
-            await DeleteAsync(_keys.CommitsBegin(stream), _keys.Commit(stream, through + 1), cancellationToken);
+            await DeleteAsync(keys.CommitsBegin(stream), keys.Commit(stream, through + 1), cancellationToken);
             return true;
         }
-        throw new JournalException($"prune {stream}", $"others changed its head {MaxHeadMoves} times meanwhile", isTransient: true);
+        throw new JournalException($"prune {stream}", $"others changed its head {EtcdHeads.MaxMoves} times meanwhile", isTransient: true);
     }
 
-    private Task<TxnResponse> DeleteAsync(ByteString from, ByteString end, CancellationToken cancellationToken) => _client.TxnAsync(
+    private Task<TxnResponse> DeleteAsync(ByteString from, ByteString end, CancellationToken cancellationToken) => client.TxnAsync(
         new TxnRequest { Success = { EtcdRequests.Delete(from, end) } }, cancellationToken);
 
     private static EtcdSnapshotRef Reference(Snapshot snapshot)

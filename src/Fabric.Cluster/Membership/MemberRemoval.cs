@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.Membership;
 
 namespace Fabric.Cluster;
 
-/// <summary>What operators ask for, and removals after a time that they have set.</summary>
-public sealed partial class Membership
+/// <summary>Drains and removes members: for an operator, after a timeout, or because the Node object is gone.</summary>
+internal static class MemberRemoval
 {
-    private static Decision Drain(State state, Command.Drain drain, DateTimeOffset at)
+    public static Decision Drain(State state, Command.Drain drain, DateTimeOffset at)
     {
         if (!state.Members.TryGetValue(drain.Node, out var member))
             return Unknown(state, drain.Node, null);
@@ -25,7 +26,7 @@ public sealed partial class Membership
         };
     }
 
-    private static Decision Remove(State state, Command.Remove remove, DateTimeOffset at)
+    public static Decision Remove(State state, Command.Remove remove, DateTimeOffset at)
     {
         var member = state.Members.GetValueOrDefault(remove.Node) is { } present && (remove.Uid ?? present.Uid) == present.Uid
             ? present
@@ -55,7 +56,7 @@ public sealed partial class Membership
         long Last(string uid, long known) => remove.Lease is { } lease && lease.Uid == uid ? Math.Max(known, lease.Incarnation) : known;
     }
 
-    private static Decision RemoveSilent(State state, Command.RemoveSilent silent, DateTimeOffset at)
+    public static Decision RemoveSilent(State state, Command.RemoveSilent silent, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
         foreach (var (node, incarnation) in silent.Members.Distinct().Take(MaxEventsPerCommit))
@@ -68,7 +69,7 @@ public sealed partial class Membership
         return new Decision.Accepted(events.ToImmutable(), new Reply.Done());
     }
 
-    private static Decision RemoveDeleted(State state, Command.RemoveDeleted deleted, DateTimeOffset at)
+    public static Decision RemoveDeleted(State state, Command.RemoveDeleted deleted, DateTimeOffset at)
     {
         var members = state.Members.Values.Where(m => deleted.ObjectUids.Contains(m.ObjectUid ?? ""))
             .Select(m => (m.Ref, m.Incarnation));

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.Membership;
 
 namespace Fabric.Cluster;
 
 /// <summary>How an upgrade becomes final, and what becomes of agents of earlier releases after that.</summary>
-public sealed partial class Membership
+internal static class ClusterUpgrade
 {
-    private static Decision FinalizeUpgrade(State state, Command.FinalizeUpgrade upgrade, DateTimeOffset at)
+    public static Decision FinalizeUpgrade(State state, Command.FinalizeUpgrade upgrade, DateTimeOffset at)
     {
         if (state.EventLevel >= upgrade.Level)
             return Decision.AcceptAndReply(new Reply.Done());
@@ -19,7 +20,7 @@ public sealed partial class Membership
     }
 
     /// <summary>The agent can't read what the cluster writes. So it is no member, whatever its lease says; what its node held stays.</summary>
-    private static void Refuse(Member? member, NodeLeaseRecord lease, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
+    public static void Refuse(Member? member, NodeLeaseRecord lease, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
         // Its lease has displaced that of the agent which was the member, and may be of a node that was installed anew.
         if (member is null || (member.Uid == lease.Uid && member.Incarnation >= lease.Incarnation))
@@ -30,7 +31,7 @@ public sealed partial class Membership
     }
 
     /// <summary>Takes note of the level that all members read after one of them has changed.</summary>
-    private static State Read(State before, State after, NodeName changed, DateTimeOffset at)
+    public static State TrackLevel(State before, State after, NodeName changed, DateTimeOffset at)
     {
         var (was, now) = (before.Members.GetValueOrDefault(changed)?.EventLevel, after.Members.GetValueOrDefault(changed)?.EventLevel);
         // The lowest level changes only by a member that has it or had it. All are looked at seldom, because there may be thousands.
@@ -47,13 +48,6 @@ public sealed partial class Membership
     /// <summary>What is wrong with an agent of an earlier release, and what to do.</summary>
     public static string Outdated(string version) =>
         $"its agent is of release {version}, which can't take part since the cluster's upgrade is final: install the release of the other nodes";
-
-    /// <summary>As many as one reads, and the number of the others.</summary>
-    private static string Some(IReadOnlyCollection<string> names)
-    {
-        const int Shown = 20;
-        return string.Join(", ", names.Take(Shown)) + (names.Count > Shown ? $" and {names.Count - Shown} more" : "");
-    }
 }
 
 /// <param name="Level">See <see cref="FormatLevel"/>.</param>

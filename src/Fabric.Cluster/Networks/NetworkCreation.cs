@@ -1,16 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster;
 
 /// <summary>Which networks can be created, and which VNI they get.</summary>
-public sealed partial class VirtualNetworks
+internal static class NetworkCreation
 {
-    /// <summary>The block size of a subnet unless the operator says otherwise: /26, /120 for IPv6, or all of a smaller subnet.</summary>
-    public static int DefaultBlockPrefixLength(Cidr subnet) => Math.Max(subnet.PrefixLength, subnet.IsV6 ? 120 : 26);
-
-    private static Decision Create(State state, Command.Create create)
+    public static Decision Create(State state, Command.Create create)
     {
         var name = create.Network;
         if (name.Value == VtepMesh.DefaultNetwork || create.Reserved.Contains(name.Value, StringComparer.Ordinal))

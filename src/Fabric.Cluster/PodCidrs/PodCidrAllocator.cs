@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.PodCidr;
 
 namespace Fabric.Cluster;
 
@@ -9,9 +10,9 @@ namespace Fabric.Cluster;
 /// How blocks are chosen: what the node had before, else the lowest free one of each family; nodes in the order of their
 /// names.
 /// </summary>
-public sealed partial class PodCidr
+internal static class PodCidrAllocator
 {
-    private static Decision Assign(State state, Command.Assign command)
+    public static Decision Assign(State state, Command.Assign command)
     {
         var blocks = new FreeBlocks(state, command.Rested);
         var events = ImmutableArray.CreateBuilder<IEvent>();
@@ -59,7 +60,7 @@ public sealed partial class PodCidr
     }
 
     /// <summary>Forgets that a family runs low once it no longer does.</summary>
-    private static State Ease(State state) => state with
+    public static State Ease(State state) => state with
     {
         LowIsV6 = [.. state.LowIsV6.Where(v6 => Share(state.ClusterCidrs, state.Assigned, v6) is var (held, blocks) && IsLow(held, blocks))],
     };

@@ -1,18 +1,19 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.Membership;
 
 namespace Fabric.Cluster;
 
 /// <summary>How leases change members.</summary>
-public sealed partial class Membership
+internal static class MemberTransitions
 {
-    private Decision Observe(State state, ImmutableArray<LeaseObservation> leases, DateTimeOffset at)
+    public static Decision Observe(Membership entity, State state, ImmutableArray<LeaseObservation> leases, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var seen = new SortedDictionary<NodeName, LeaseObservation>();
-        foreach (var sighting in leases)
-            seen[sighting.Lease.Node] = sighting;
+        foreach (var observation in leases)
+            seen[observation.Lease.Node] = observation;
         var names = new SortedSet<NodeName>(state.Members.Keys);
         names.UnionWith(seen.Keys);
         var holders = new SortedDictionary<string, Member>(StringComparer.Ordinal);
@@ -26,8 +27,8 @@ public sealed partial class Membership
             {
                 var before = events.Count;
                 var member = state.Members.GetValueOrDefault(name);
-                if (seen.TryGetValue(name, out var sighting))
-                    See(state, member, sighting, seen, holders, events, at);
+                if (seen.TryGetValue(name, out var observation))
+                    See(state, member, observation, seen, holders, events, at);
                 else if (member is not null)
                     Miss(member, events, at);
                 if (events.Count > MaxEventsPerCommit)
@@ -36,7 +37,7 @@ public sealed partial class Membership
                     return new Decision.Accepted(events.ToImmutable(), new Reply.Observed(Complete: false));
                 }
                 for (var i = before; i < events.Count; i++)
-                    state = Evolve(state, events[i]);
+                    state = entity.Evolve(state, events[i]);
                 if (events.Count > before)
                     Follow(holders, state, events.Skip(before));
             }
@@ -56,24 +57,24 @@ public sealed partial class Membership
         }
     }
 
-    private static void See(State state, Member? member, LeaseObservation sighting, SortedDictionary<NodeName, LeaseObservation> seen,
+    private static void See(State state, Member? member, LeaseObservation observation, SortedDictionary<NodeName, LeaseObservation> seen,
         SortedDictionary<string, Member> holders, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
-        var lease = sighting.Lease;
+        var lease = observation.Lease;
         if (lease.EventLevel < state.EventLevel)
         {
-            Refuse(member, lease, events, at);
+            ClusterUpgrade.Refuse(member, lease, events, at);
             return;
         }
         var other = holders.GetValueOrDefault(lease.Uid) is { } holder && holder.Node != lease.Node ? holder : null;
         if (member?.Uid == lease.Uid && other is null)
         {
             if (lease.Incarnation >= member.Incarnation)
-                Judge(member, sighting, events, at);
+                Judge(member, observation, events, at);
             return;
         }
         // The node is not a member yet. An expired lease does not let it in, nor does a farewell.
-        if (sighting.Liveness == LeaseLiveness.Expired || lease.State != NodeLeaseState.Up)
+        if (observation.Liveness == LeaseLiveness.Expired || lease.State != NodeLeaseState.Up)
             return;
         // The node has not learned of its removal yet.
         if (state.Former.GetValueOrDefault(lease.Uid) is { State: MemberState.Removed } former && lease.Incarnation <= former.Incarnation)
@@ -95,9 +96,9 @@ public sealed partial class Membership
         events.Add(new MembershipEvent.MemberUp(lease.Node, lease.Incarnation, "its lease is held", at));
     }
 
-    private static void Judge(Member member, LeaseObservation sighting, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
+    private static void Judge(Member member, LeaseObservation observation, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
-        var (lease, liveness) = (sighting.Lease, sighting.Liveness);
+        var (lease, liveness) = (observation.Lease, observation.Liveness);
         var state = member.State;
         if (lease.Incarnation > member.Incarnation)
         {

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster;
 
 /// <summary>How nodes get their addresses: the block that the node had before, else the lowest free one of each family.</summary>
-public sealed partial class VirtualNetworks
+internal static class NetworkBlockAllocator
 {
-    private static Decision Take(Network network, Command.TakeBlocks take)
+    public static Decision Take(Network network, Command.TakeBlocks take)
     {
         var node = take.Node;
         if (network.Holdings.TryGetValue(node.Uid, out var held))
@@ -30,7 +31,7 @@ public sealed partial class VirtualNetworks
             new VirtualNetworkEvent.BlocksTaken(network.Name, node.Node, node.Uid, blocks.ToImmutable()));
     }
 
-    private static Decision Claimed(Network network, Command.ClaimAddress claim)
+    public static Decision Claimed(Network network, Command.ClaimAddress claim)
     {
         var address = claim.Address;
         if (network.Claims.TryGetValue(address, out var there))

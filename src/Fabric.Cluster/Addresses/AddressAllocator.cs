@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
+using static Fabric.Cluster.ClusterAddresses;
 
 namespace Fabric.Cluster;
 
 /// <summary>Which address a holder gets, or why it gets none.</summary>
-public sealed partial class ClusterAddresses
+internal static class AddressAllocator
 {
-    private static Decision Give(State state, Command.Give give, DateTimeOffset at)
+    public static Decision Give(State state, Command.Give give, DateTimeOffset at)
     {
         var had = state.Find(give.Holder.Uid, give.IsV6);
         if (had is var (address, use) && (give.Wished is null || give.Wished == address))

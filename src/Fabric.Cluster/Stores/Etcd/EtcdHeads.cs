@@ -1,0 +1,48 @@
+using Fabric.Cluster.EtcdApi;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>Reads the streams' heads and moves them by compare-and-set. Used on the store's loop.</summary>
+internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
+{
+    /// <summary>The most times that a head may move during one write. It moves more than a few times only if something keeps moving it.</summary>
+    public const int MaxMoves = 16;
+
+    private readonly Dictionary<PersistenceId, KnownHead> _heads = [];
+
+    public KnownHead? Cached(PersistenceId stream) => _heads.GetValueOrDefault(stream);
+
+    public void ClearCache() => _heads.Clear();
+
+    /// <summary>Replaces the known head, if it is still the stored one.</summary>
+    /// <returns>Whether it is done, and the head as it is now.</returns>
+    public async Task<(bool Done, KnownHead Now)> MoveAsync(
+        PersistenceId stream, KnownHead known, EtcdHead moved, RequestOp? with, CancellationToken cancellationToken)
+    {
+        var key = keys.Head(stream);
+        var put = EtcdRequests.Put(key, EtcdRecords.Encode(moved));
+        _heads.Remove(stream);
+        var answer = await client.TxnAsync(new TxnRequest
+        {
+            Compare = { EtcdRequests.IsAt(key, known.ModRevision) },
+            Success = { with is null ? [put] : (RequestOp[])[put, with] },
+            Failure = { EtcdRequests.Get(key) },
+        }, cancellationToken);
+        var now = answer.Succeeded
+            ? new KnownHead(moved, answer.Header.Revision)
+            : Decode(stream, answer.Responses[0].ResponseRange);
+        _heads[stream] = now;
+        return (answer.Succeeded, now);
+    }
+
+    public async Task<KnownHead> ReadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
+        _heads[stream] = Decode(stream, await client.RangeAsync(new RangeRequest { Key = keys.Head(stream) }, cancellationToken));
+
+    public static KnownHead Decode(PersistenceId stream, RangeResponse answer) => answer.Kvs is [var row, ..]
+        ? new KnownHead(EtcdRecords.DecodeHead(stream, row.Value.Span), row.ModRevision)
+        : new KnownHead(EtcdHead.Empty, 0);
+}
+
+/// <param name="ModRevision">0: there is no head yet.</param>
+internal sealed record KnownHead(EtcdHead Head, long ModRevision);
