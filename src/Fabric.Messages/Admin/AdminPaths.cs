@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
-
 namespace Fabric.Messages;
 
-/// <summary>The paths of the agent's admin socket (HTTP/1.1 over a unix socket): GET reads, POST changes.</summary>
+/// <summary>The paths of the agent's admin socket (HTTP/1.1 over a unix socket): GET reads; POST changes, and answers an <see cref="OperationAnswer"/>.</summary>
 public static class AdminPaths
 {
     public const string DefaultSocket = "/run/fabric/admin.sock";
@@ -83,17 +81,4 @@ public static class AdminPaths
     /// <c>namespace</c> for those that name none; and answers a <see cref="PolicyTestAnswer"/>.
     /// </summary>
     public const string TestPolicies = "/v1/policies/test";
-
-    /// <summary>The paths that change something, by POST. Each answers an <see cref="OperationAnswer"/>.</summary>
-    public static ImmutableArray<string> Operations { get; } =
-        [DrainNode, UndrainNode, RemoveNode, FinalizeUpgrade, AddCidr, CreateNetwork, DeleteNetwork, CompactJournal];
-
-    /// <summary>The paths that answer GET.</summary>
-    public static ImmutableArray<string> Questions { get; } =
-    [
-        Status, Members, Networks, Addresses, AddressPlaces, Mesh, Ports, Ips, Flows, Policies, Services, PolicyPeers, Connections, Actors, Events, Journal,
-        Verification,
-    ];
-
-    public static ImmutableArray<string> All { get; } = [.. Questions, .. Operations, TestPolicies];
 }

@@ -15,7 +15,7 @@ namespace Fabric.Node.Addresses;
 /// the event loop.
 /// </remarks>
 internal sealed class AddressKeeper(NodeName self, IAddressPlaces places, IFloatingAddresses floating, AddressWatch watch, TimeProvider time,
-    AgentLog log) : IAgentPart, IFactSource
+    AgentLog log) : IAgentPart, IFactSource, IMetricSource
 {
     private static readonly TimeSpan RenewEvery = TimeSpan.FromSeconds(5);
 
@@ -36,7 +36,15 @@ internal sealed class AddressKeeper(NodeName self, IAddressPlaces places, IFloat
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => facts with { AddressesAnswered = _held.Length, AddressFault = _fault };
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(_fault);
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        metrics.Set("fabric_addresses_answered", "Virtual IPs that this node announces.", _held.Length);
+        metrics.Set("fabric_addresses_unanswered", "Allocated virtual IPs that no node announces.",
+            facts.Cluster?.AddressPlaces?.Places.Values.Count(p => p.Node is null) ?? 0);
+        return Task.CompletedTask;
+    }
 
     private async Task FollowAsync(CancellationToken cancellationToken)
     {

@@ -45,5 +45,7 @@ internal static class AddressesFeature
             return publisher;
         })
         .AddPart(s => s.Make<AddressKeeper>(s.GetRequiredService<NodeOptions>().NodeName))
-        .AddFacts<AddressKeeper>();
+        .AddFacts<AddressKeeper>()
+        .AddSingleton<IMetricSource>(s => s.GetRequiredService<AddressKeeper>())
+        .AddSingleton<IAdminRoutes, AddressRoutes>();
 }

@@ -1,8 +1,6 @@
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.History;
-using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
@@ -28,28 +26,27 @@ internal sealed class AgentEndpoints : IAsyncDisposable
     {
         var (options, time) = (services.GetRequiredService<NodeOptions>(), services.GetRequiredService<TimeProvider>());
         var (loop, journal) = (services.GetRequiredService<EventLoop>(), services.GetRequiredService<SqliteNodeJournal>());
-        var (core, view) = (services.GetRequiredService<NodeCore>(), services.GetRequiredService<NodeView>());
-        var path = services.GetRequiredService<StateDirectory>().JournalPath;
+        var (core, reader) = (services.GetRequiredService<NodeCore>(), services.GetRequiredService<NodeReader>());
         var endpoints = new AgentEndpoints();
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(options.AdminSocket)!);
-            var admin = new AdminServer(loop, view, journal, path, NodeEvents.Catalog, time, core.Reports,
-                services.GetRequiredService<ClusterLink>().Operations, new JournalCompaction(options.JournalRetention, core.CompactAsync),
-                services.GetService<AgentRemoting>())
-            {
-                Peers = services.GetService<IPeerAnswers>(),
-                Trials = services.GetService<IPolicyTrials>(),
-                ServiceEvents = services.GetService<IServiceEvents>(),
-                PodConnections = services.GetService<IConnectionAnswers>(),
-                Verifier = new Verifier(path, options.OvsDb, options.OvsRunDir, time),
-            };
+            IAdminRoutes[] routes =
+            [
+                new StateRoutes(reader, journal),
+                new JournalRoutes(reader, journal, new Verifier(reader.JournalPath, options.OvsDb, options.OvsRunDir, time), time),
+                new OperationRoutes(loop, reader, services.GetRequiredService<ClusterLink>().Operations,
+                    new JournalCompaction(options.JournalRetention, core.CompactAsync), time),
+                .. services.GetServices<IAdminRoutes>(),
+            ];
+            var admin = new AdminServer(routes, reader, core.Reports, services.GetService<AgentRemoting>());
             endpoints.Questions = admin.Questions;
             endpoints._open.Add(admin);
             await Named("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
             if (options.MetricsAddress is { } metricsAddress)
             {
-                var server = new MetricsServer(loop, view, journal, services.GetRequiredService<NodeMetrics>(), time, core.Reports);
+                var server = new MetricsServer(reader, journal, services.GetRequiredService<NodeMetrics>(),
+                    [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, core.Reports);
                 endpoints._open.Add(server);
                 await Named("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
             }

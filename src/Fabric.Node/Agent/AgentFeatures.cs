@@ -5,6 +5,7 @@ using Fabric.Node.Compatibility.Linen;
 using Fabric.Node.Compatibility.Ovn4nfv;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Egress;
+using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
@@ -22,6 +23,8 @@ internal static class AgentFeatures
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddMachine().AddControlPlane().AddHostWatch().AddLinen().AddCluster();
+        if (options.MetricsAddress is not null)
+            services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)
             services.AddRemoting();
         services.AddAddresses((s, changed) => s.GetRequiredService<NodeCore>().HostNetworkChanged += changed);

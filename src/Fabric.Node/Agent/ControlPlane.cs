@@ -54,7 +54,6 @@ internal static class ControlPlane
 
     /// <summary>The node's entities, what they keep in step, and the answers to CNI calls.</summary>
     public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
-        .AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version))
         .AddSingleton(s =>
         {
             var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
@@ -74,7 +73,8 @@ internal static class ControlPlane
         .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<NodeCore>().Readiness.Now)
         .AddSingleton<Func<CniSettings>>(s => s.GetRequiredService<NodeCore>().Settings)
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
-        .AddSingleton<NodeView>();
+        .AddSingleton<NodeView>()
+        .AddSingleton(s => s.Make<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
 
     /// <summary>What pods' connections depend on beside Fabric.</summary>
     public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddFacts<HostWatch>();

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Endpoints;
 
-/// <summary>A feature that has something to say of the node: in <c>fabric status</c>, in the metrics, or in the node's NodeNetwork.</summary>
+/// <summary>Contributes conditions to <c>fabric status</c> or to the node's NodeNetwork.</summary>
 public interface IFactSource
 {
     /// <summary>Adds what it knows. Called on the event loop, which waits meanwhile.</summary>

@@ -1,6 +1,6 @@
+using System.Diagnostics;
 using System.Net;
 using Fabric.Actors;
-using Fabric.Entities;
 using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Node.Endpoints;
@@ -10,13 +10,15 @@ namespace Fabric.Node.Endpoints;
 /// A scrape is always answered. What can't be read now keeps its last value, and fabric_event_loop_responding tells whether the event loop answered.
 /// </remarks>
 public sealed class MetricsServer(
-    EventLoop loop, INodeView view, INodeJournal journal, NodeMetrics metrics, TimeProvider time, IAdminObserver observer)
+    NodeReader reader, INodeJournal journal, NodeMetrics metrics, IEnumerable<IMetricSource> sources, TimeProvider time, IAdminObserver observer)
     : IAsyncDisposable
 {
     private static readonly TimeSpan LoopDeadline = TimeSpan.FromSeconds(2);
 
+    // A scrape replaces series and adds differences, so two must not overlap.
+    private readonly SemaphoreSlim _scraping = new(1);
     private HttpSocket? _socket;
-    private int _isCounting;
+    private double? _startSeconds;
 
     /// <summary>The address listened on; throws before <see cref="StartAsync"/>.</summary>
     public string Address => _socket!.Address;
@@ -37,13 +39,13 @@ public sealed class MetricsServer(
         }
         try
         {
-            await CollectAsync(context.RequestAborted);
-            context.Response.ContentType = PrometheusText.ContentType;
-            await context.Response.WriteAsync(PrometheusText.Write(metrics.Families), context.RequestAborted);
+            var text = await ScrapeAsync(context.RequestAborted);
+            context.Response.ContentType = "text/plain; version=0.0.4; charset=utf-8";
+            await context.Response.Body.WriteAsync(text, context.RequestAborted);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The scraper left: nobody is there for an answer.
+            // The scraper left.
             context.Abort();
         }
         catch (Exception e)
@@ -56,48 +58,56 @@ public sealed class MetricsServer(
         }
     }
 
-    private async Task CollectAsync(CancellationToken cancellationToken)
+    private async Task<byte[]> ScrapeAsync(CancellationToken cancellationToken)
     {
-        metrics.UpdateProcess();
+        var facts = await TryReadAsync(() => reader.ReadAsync(cancellationToken).WaitAsync(LoopDeadline, time, cancellationToken));
+        var horizon = await TryReadAsync(async () => await journal.ReadHorizonAsync(cancellationToken));
+        await _scraping.WaitAsync(cancellationToken);
         try
         {
-            var facts = await loop.RunAsync(() => Task.FromResult(view.Read())).WaitAsync(LoopDeadline, time, cancellationToken);
-            metrics.Update(facts);
-            await CountDropsAsync(facts.State, cancellationToken);
-        }
-        catch (TimeoutException e)
-        {
-            metrics.LoopStuck();
-            observer.RequestFailed("/metrics", e);
-        }
-        try
-        {
-            metrics.Update(await journal.ReadHorizonAsync(cancellationToken));
-        }
-        catch (JournalException e)
-        {
-            observer.RequestFailed("/metrics", e);
-        }
-    }
-
-    private async Task CountDropsAsync(NodeState state, CancellationToken cancellationToken)
-    {
-        // The counters grow by the difference between two readings, so two scrapes must not read at once.
-        if (Interlocked.Exchange(ref _isCounting, 1) == 1)
-            return;
-        try
-        {
-            if (await loop.RunAsync(() => view.CountPoliciesAsync(state, onlyDrops: true, cancellationToken))
-                    .WaitAsync(LoopDeadline, time, cancellationToken) is { } counts)
-                metrics.Update(state.Policies, counts);
-        }
-        catch (TimeoutException)
-        {
-            // Open vSwitch is slow, which does not mean that the loop is.
+            using var process = Process.GetCurrentProcess();
+            metrics.Set("process_resident_memory_bytes", "Resident memory size in bytes.", process.WorkingSet64);
+            metrics.Set("process_start_time_seconds", "Start time of the process since the Unix epoch in seconds.", _startSeconds ??= StartOf(process));
+            metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", facts?.Readiness.IsReady == true);
+            metrics.Set("fabric_event_loop_responding", "1 if the event loop answered this scrape; if 0, gauges have earlier values.", facts is not null);
+            if (horizon is not null)
+                metrics.Set("fabric_journal_size_bytes", "The journal's size on disk.", horizon.SizeBytes);
+            if (facts is not null)
+                await Task.WhenAll(sources.Select(source => CollectAsync(source, facts)));
+            return await metrics.ExportAsync(cancellationToken);
         }
         finally
         {
-            Volatile.Write(ref _isCounting, 0);
+            _scraping.Release();
+        }
+
+        static double StartOf(Process process) => new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
+    }
+
+    private async Task<T?> TryReadAsync<T>(Func<Task<T>> read)
+        where T : class
+    {
+        try
+        {
+            return await read();
+        }
+        catch (Exception e) when (e is TimeoutException or JournalException)
+        {
+            observer.RequestFailed("/metrics", e);
+            return null;
+        }
+    }
+
+    private async Task CollectAsync(IMetricSource source, NodeFacts facts)
+    {
+        using var deadline = new CancellationTokenSource(LoopDeadline, time);
+        try
+        {
+            await source.CollectAsync(metrics, facts, deadline.Token);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            // A source that waits for a slow Open vSwitch keeps its last values.
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
@@ -73,9 +72,6 @@ public static class NodeAnswers
             [.. n.Nodes()], n.IsRouted)),
     ]);
 
-    public static AddressesAnswer Addresses(NodeFacts facts) => FloatingAnswers.Addresses(
-        facts.Now, facts.Cluster?.Addresses ?? new ClusterAddresses().Initial, facts.Cluster?.AddressPlaces, Cluster(facts.Cluster));
-
     /// <param name="network">A virtual network that the node is in; null for the default one.</param>
     public static MeshAnswer Mesh(
         NodeFacts facts, IReadOnlyDictionary<NodeName, DateTimeOffset> since, NetworkEvent.NetworkJoined? network = null) =>
@@ -96,8 +92,6 @@ public static class NodeAnswers
             conditions.Add($"there is no tunnel to {string.Join(", ", peers.Take(10))}{(peers.Length > 10 ? " …" : "")}: no underlay address of theirs is of an "
                 + "IP family that this node's tunnel port carries (GRE on the kernel datapath carries one, IPv4 if there is one); set --underlay-address");
         }
-        if (facts.AddressFault is { } unanswered)
-            conditions.Add(unanswered);
         conditions.AddRange(facts.Refusals.Take(10).Select(refusal => refusal.ToString()));
         if (facts.Refusals.Length > 10)
             conditions.Add($"Open vSwitch refused flows of {facts.Refusals.Length - 10} more objects; the agent's log names them");
@@ -105,12 +99,7 @@ public static class NodeAnswers
             conditions.Add(full);
         if (facts.OthersRoutes is { } others)
             conditions.Add(others);
-        if (facts.InstallationFault is { } missing)
-            conditions.Add(missing);
-        conditions.AddRange(facts.Policies?.Conditions ?? []);
-        conditions.AddRange(facts.Services?.Conditions ?? []);
-        if (facts.PodsLeftBehind is { } pods)
-            conditions.Add(pods);
+        conditions.AddRange(facts.Conditions);
         if (facts.State.Stranded is { IsEmpty: false } stranded)
         {
             conditions.Add($"{stranded.Length} attachments have addresses of a block that is no longer this node's and are not reached from "
@@ -128,6 +117,6 @@ public static class NodeAnswers
             ? new AgentEntry(seen.Status, seen.Seat, seen.IsControl, seen.UnreachableFrom, seen.Since)
             : null;
 
-    private static ClusterAnswer? Cluster(ClusterFacts? c) =>
+    public static ClusterAnswer? Cluster(ClusterFacts? c) =>
         c is null ? null : new ClusterAnswer(c.Store, c.Reachable, c.LastContact, c.Singleton);
 }

@@ -1,8 +1,6 @@
 using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
-using Fabric.History;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.Remoting;
@@ -18,32 +16,6 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
     : INodeView
 {
     private readonly IFactSource[] _sources = [.. sources];
-
-    private (NodeState State, PolicyCounters Counters)? _counters;
-
-    public async Task<PolicyCounts?> CountPoliciesAsync(NodeState state, bool onlyDrops, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var counters = CountersFor(state);
-            var flows = await Task.WhenAll(counters.Tables(onlyDrops).Select(table => ovs.CountFlowsAsync(table, cancellationToken)));
-            return counters.Read(flows.SelectMany(f => f));
-        }
-        catch (SwitchException)
-        {
-            // The rules are known without it.
-            return null;
-        }
-    }
-
-    /// <summary>They follow from all rules and pods, and between two scrapes of the metrics these are the same as a rule.</summary>
-    private PolicyCounters CountersFor(NodeState state)
-    {
-        if (_counters is not { State: var before } || !ReferenceEquals(before.Policies, state.Policies) || !ReferenceEquals(before.Ports, state.Ports)
-            || !ReferenceEquals(before.Networks, state.Networks) || !ReferenceEquals(before.Bridge.Configured, state.Bridge.Configured))
-            _counters = (state, PolicyCounters.Of(state));
-        return _counters.Value.Counters;
-    }
 
     public ChangeSignal ClusterChanges => cluster.Changes;
 
@@ -70,9 +42,4 @@ public interface INodeView
 
     /// <summary>Raised when members, pod CIDRs or the connection to the store may have changed. Any thread.</summary>
     ChangeSignal ClusterChanges { get; }
-
-    /// <summary>What Open vSwitch has counted on the flows of policies; null while it does not answer. Called on the event loop.</summary>
-    /// <param name="onlyDrops">Leave out rules that let packets through, which costs less.</param>
-    Task<PolicyCounts?> CountPoliciesAsync(NodeState state, bool onlyDrops, CancellationToken cancellationToken) =>
-        Task.FromResult<PolicyCounts?>(null);
 }

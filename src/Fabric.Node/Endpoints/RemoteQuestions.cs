@@ -1,6 +1,4 @@
-using System.Net;
 using Fabric.Messages;
-using Fabric.Node.Remoting;
 using Fabric.Remoting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -11,7 +9,8 @@ namespace Fabric.Node.Endpoints;
 /// Questions between agents, which are those of the admin socket: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> there.
 /// </summary>
 /// <param name="answer">Answers a request to this agent's own admin socket.</param>
-public sealed class RemoteQuestions(Func<HttpContext, Task> answer) : IAnswers
+/// <param name="find">The GET route of a path; null if there is none.</param>
+public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string, AdminRoute?> find) : IAnswers
 {
     /// <summary>The node and the path there that a path names; null if it names none.</summary>
     public static (string Node, string Path)? Parse(string path) =>
@@ -23,7 +22,7 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer) : IAnswers
     public async Task AnswerAsync(string question, Action<int> begin, Stream answerTo, CancellationToken cancellationToken)
     {
         var parts = question.Split('?', 2);
-        if (!AdminPaths.Questions.Contains(parts[0]))
+        if (find(parts[0]) is null)
         {
             begin(404);
             return;
@@ -42,19 +41,7 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer) : IAnswers
             throw new IOException("the answer ended in the middle");
     }
 
-    public bool IsLasting(string question) => question.StartsWith(AdminPaths.PolicyPeers + "?", StringComparison.Ordinal);
-
-    /// <summary>Passes a request on to the agent that it names.</summary>
-    /// <exception cref="IOException">That agent can't be asked, or does not answer.</exception>
-    public static async Task PassOnAsync(
-        AgentRemoting remoting, NodeName node, IPAddress? underlay, string path, HttpContext context, CancellationToken cancellationToken)
-    {
-        context.Response.ContentType = path == AdminPaths.Journal ? "application/gzip"
-            : path is AdminPaths.Events or AdminPaths.PolicyPeers || context.Request.Query.ContainsKey("watch") ? "application/x-ndjson"
-            : "application/json";
-        await remoting.AskAsync(
-            node, underlay, path + context.Request.QueryString, status => context.Response.StatusCode = status, context.Response.Body, cancellationToken);
-    }
+    public bool IsLasting(string question) => question.Split('?', 2) is [var path, _] && find(path) is { IsLasting: true };
 
     private sealed class Lifetime : IHttpRequestLifetimeFeature
     {

@@ -44,7 +44,10 @@ public sealed class CniInstaller(
 
     public bool BeginsAtOnce => true;
 
-    public NodeFacts AddTo(NodeFacts facts) => facts with { Installed = Installed, InstallationFault = Fault };
+    public NodeFacts AddTo(NodeFacts facts) =>
+        Fault is { } fault ? facts.WithConditions(fault).WithObjectCondition(new("Installed", false, "NotWritten", fault))
+        : Installed is { } files ? facts.WithObjectCondition(new("Installed", true, "Written", files))
+        : facts;
 
     /// <summary>Keeps the files installed until cancelled. Disk access runs off the event loop.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -27,7 +27,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
     public KubernetesLink(
-        IKubernetesApi api, NodeParameters node, TimeProvider time, AgentLog log, NodeMetrics metrics, Func<double> jitter)
+        IKubernetesApi api, NodeParameters node, TimeProvider time, AgentLog log, Func<double> jitter, NodeMetrics? metrics = null)
     {
         (_api, _time, _log) = (api, time, log);
         var name = node.Options.NodeName;

@@ -30,7 +30,8 @@ public static class NodeNetworkReport
             [.. failing.Take(NodeNetworkStatus.MostFailingPeers)],
             [
                 .. ((ObjectCondition[])
-                    [Ready(facts, before), Store(facts, before), .. Agents(facts, before), .. Installed(facts, before), .. LeftBehind(facts, before),
+                    [Ready(facts, before), Store(facts, before), .. Agents(facts, before),
+                        .. facts.ObjectConditions.Select(c => Condition(c.Type, c.IsTrue ? "True" : "False", c.Reason, c.Message, facts.At, before)),
                         .. Tracker(facts, before), .. Refused(facts, before)])
                     .Select(c => c with { Message = KubectlCommands.In(c.Message!, node.Options.NodeName) }),
             ],
@@ -87,9 +88,6 @@ public static class NodeNetworkReport
         };
     }
 
-    private static ObjectCondition[] LeftBehind(NodeFacts facts, NodeNetworkStatus? before) =>
-        facts.PodsLeftBehind is { } pods ? [Condition("PodsLeftBehind", "True", "NotAttached", pods, facts.At, before)] : [];
-
     /// <summary>Named as the conditions of a Node that has not enough memory or disk.</summary>
     private static ObjectCondition[] Tracker(NodeFacts facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
@@ -97,13 +95,6 @@ public static class NodeNetworkReport
     private static ObjectCondition[] Refused(NodeFacts facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]
         ? [Condition("FlowsRefused", "True", "Refused", $"{first}{(more.IsEmpty ? "" : $"; and of {more.Length} more objects")}", facts.At, before)]
         : [];
-
-    private static ObjectCondition[] Installed(NodeFacts facts, NodeNetworkStatus? before) => facts switch
-    {
-        { InstallationFault: { } fault } => [Condition("Installed", "False", "NotWritten", fault, facts.At, before)],
-        { Installed: { } files } => [Condition("Installed", "True", "Written", files, facts.At, before)],
-        _ => [],
-    };
 
     private static ObjectCondition Condition(
         string type, string status, string reason, string message, DateTimeOffset at, NodeNetworkStatus? before)

@@ -24,8 +24,10 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodNote>?> pods, AgentLog lo
         return Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => !_hasBegun ? facts
-        : facts with { PodsLeftBehind = Sentence(Names(facts.State.Ports.Values.Select(p => p.Request?.Pod).OfType<PodRef>())) };
+    public NodeFacts AddTo(NodeFacts facts) =>
+        _hasBegun && Sentence(Names(facts.State.Ports.Values.Select(p => p.Request?.Pod).OfType<PodRef>())) is { } message
+            ? facts.WithConditions(message).WithObjectCondition(new("PodsLeftBehind", true, "NotAttached", message))
+            : facts;
 
     /// <summary>Those that nobody has deleted yet, as NAMESPACE/NAME.</summary>
     /// <param name="attached">The pods that the agent has attached, all of them: it must have recovered.</param>

@@ -7,7 +7,6 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Remoting;
 using Fabric.Policy;
 
@@ -17,7 +16,7 @@ namespace Fabric.Node.Policies;
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class ClusterConnections(
     NodeName node, EventLoop loop, ConnectionRecorder recorder, PolicyFollower policies, Func<NodeState> state, Func<ClusterFacts> cluster,
-    AgentRemoting? remoting = null) : IConnectionAnswers
+    AgentRemoting? remoting = null)
 {
     /// <summary>Questions that are on their way at the same time.</summary>
     private const int Parallel = 16;

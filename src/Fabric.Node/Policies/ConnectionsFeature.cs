@@ -5,7 +5,6 @@ using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -26,7 +25,6 @@ internal static class ConnectionsFeature
             var cluster = s.GetRequiredService<ClusterLink>();
             return s.Make<ClusterConnections>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ClusterFacts>)cluster.Read);
         })
-        .AddSingleton<IConnectionAnswers>(s => s.GetRequiredService<ClusterConnections>())
         .AddSingleton<IPolicyTrials>(s =>
         {
             var (loop, policies) = (s.GetRequiredService<EventLoop>(), s.GetRequiredService<PolicyFollower>());

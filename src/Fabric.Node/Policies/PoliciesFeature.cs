@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -20,25 +21,35 @@ internal static class PoliciesFeature
         .AddPart(s =>
         {
             var (kubernetes, cluster) = (s.GetRequiredService<KubernetesLink>(), s.GetRequiredService<ClusterLink>());
-            var reconciler = s.GetRequiredService<Reconciler>();
+            var (reconciler, metrics) = (s.GetRequiredService<Reconciler>(), s.GetService<NodeMetrics>());
             var others = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Singleton) : null;
             var policies = new PolicyFollower(s.GetRequiredService<IKubernetesApi>(), kubernetes.Pods, s.GetRequiredService<NodeOptions>(),
-                s.GetRequiredService<NodeFold>(), s.GetRequiredService<Actors.IEntityHost>(), others, s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<NodeFold>(), s.GetRequiredService<IEntityHost>(), others, s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<AgentLog>(), s.GetRequiredService<Func<double>>())
             {
                 Closed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosed, message),
                 IsSingleton = () => cluster.IsSingleton,
-                Applied = s.GetRequiredService<NodeMetrics>().PolicyApplied,
+                Applied = metrics is null ? null : took => PolicyMetrics.ChangeSeconds(metrics).Observe(took.TotalSeconds),
             };
             s.GetRequiredService<CniService>().PodPolicies = policies;
             reconciler.Reconciled += () => policies.Reconciled(reconciler.ReconciledOrdering);
             return policies;
         })
-        .AddSingleton(s => s.GetRequiredService<PolicyFollower>().Peers)
-        .AddFacts<PolicyFollower>();
+        .AddFacts<PolicyFollower>()
+        .AddPolicyStatus();
 
     /// <summary>No policies: what an earlier agent knew of them is forgotten.</summary>
-    public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<ForgottenPolicies>();
+    public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<ForgottenPolicies>().AddPolicyStatus();
+
+    private static IServiceCollection AddPolicyStatus(this IServiceCollection services) => services
+        .AddSingleton<PolicyStatistics>()
+        .AddSingleton<IMetricSource, PolicyMetrics>()
+        .AddSingleton<IAdminRoutes>(s => new PolicyRoutes(s.GetRequiredService<EventLoop>(), s.GetRequiredService<NodeReader>(), s.GetService<IPolicyTrials>())
+        {
+            Follower = s.GetService<PolicyFollower>(),
+            Statistics = s.GetRequiredService<PolicyStatistics>(),
+            Connections = s.GetService<ClusterConnections>(),
+        });
 
     /// <summary>What policies drop, in the agent's log.</summary>
     public static IServiceCollection AddDropLog(this IServiceCollection services) => services

@@ -130,7 +130,7 @@ public sealed partial class PolicyFollower : IPodPolicies, IAgentPart, IFactSour
     public Action<TimeSpan>? Applied { get; init; }
 
     /// <summary>Tells other agents of the peers.</summary>
-    public IPeerAnswers Peers => _peers;
+    internal SharedPeers Peers => _peers;
 
     public PolicyFacts Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
@@ -141,7 +141,7 @@ public sealed partial class PolicyFollower : IPodPolicies, IAgentPart, IFactSour
             Applied?.Invoke(_time.GetElapsedTime(_unconfirmed.Dequeue().Since));
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => facts with { Policies = Read() };
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Conditions());
 
     /// <summary>Frees all pods, for an agent that is told not to follow policies after one that did.</summary>
     /// <param name="fold">Loaded.</param>

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;
@@ -18,7 +17,7 @@ namespace Fabric.Node.Policies;
 /// <param name="others">Null: nobody can be asked.</param>
 /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
 internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isSingleton, TimeProvider time, Func<double> jitter)
-    : IPeerSets, IPeerAnswers
+    : IPeerSets
 {
     /// <summary>How long an agent waits to be told of a set for the first time.</summary>
     public static TimeSpan FirstWithin { get; } = TimeSpan.FromSeconds(5);
@@ -108,6 +107,10 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    /// <summary>Streams the members of the sets to another agent until cancelled. Call it on the event loop; lines are written there too.</summary>
+    /// <param name="sets">Each set's name, and the digest of the members that the client has; null: it has none.</param>
+    /// <param name="isForAll">Whether only the agent with the singletons may answer.</param>
+    /// <returns>False at once if this agent can't answer.</returns>
     public async Task<bool> TellAsync(
         ImmutableSortedDictionary<string, string?> sets, bool isForAll, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {

@@ -18,9 +18,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
 
     public bool BeginsAtOnce => true;
 
-    public NodeFacts AddTo(NodeFacts facts) => Fault is { } fault && facts.Services is { } services
-        ? facts with { Services = services with { Conditions = services.Conditions.Add(fault) } }
-        : facts;
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Fault);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -17,7 +17,7 @@ namespace Fabric.Node.Services;
 /// What was true last holds without the API and after a restart. Nothing is compared before the API has told all Services and EndpointSlices once: what has
 /// not been read yet would look like what is gone. Lives on the event loop.
 /// </remarks>
-internal sealed class ServiceFollower : IAgentPart, IFactSource, IServiceEvents
+internal sealed class ServiceFollower : IAgentPart, IFactSource
 {
     /// <summary>How long the start waits for the Node object, whose zone decides which endpoints are near.</summary>
     private static readonly TimeSpan ZoneWithin = TimeSpan.FromSeconds(5);
@@ -75,10 +75,9 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource, IServiceEvents
         _fold.Serve(_journal.State.With(_options.Services, _journal.State.AreRead));
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => facts with
-    {
-        Services = new ServiceFacts([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]),
-    };
+    public ServiceFacts Read() => new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
+
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Conditions());
 
     /// <summary>Follows the cluster's Services until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -22,7 +22,13 @@ internal static class ServicesFeature
                 s.GetRequiredService<NodeOptions>(), clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), cancellationToken);
             return s.Make<ServiceFollower>(open, (Func<bool>)(() => cluster.IsSingleton));
         })
-        .AddSingleton<IServiceEvents>(s => s.GetRequiredService<ServiceFollower>())
+        .AddSingleton<IAdminRoutes>(s =>
+        {
+            var (follower, check) = (s.GetRequiredService<ServiceFollower>(), s.GetService<ApiServerAddressCheck>());
+            return new ServiceRoutes(s.GetRequiredService<NodeReader>(), s.GetRequiredService<TimeProvider>(), Read, () => follower.Journal);
+
+            ServiceFacts Read() => follower.Read() is var known && check?.Fault is { } fault ? known with { Conditions = known.Conditions.Add(fault) } : known;
+        })
         .AddFacts<ServiceFollower>();
 
     /// <summary>Load balancers ask this node whether it takes connections, as they ask kube-proxy.</summary>
@@ -38,5 +44,6 @@ internal static class ServicesFeature
         .AddFacts<ApiServerAddressCheck>();
 
     /// <summary>No Services: the host translates, by kube-proxy.</summary>
-    public static IServiceCollection AddNoServices(this IServiceCollection services) => services.AddPart<ForgottenServices>();
+    public static IServiceCollection AddNoServices(this IServiceCollection services) =>
+        services.AddPart<ForgottenServices>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

@@ -160,7 +160,9 @@ public sealed class AdminServerTests
         Assert.Equal([HttpStatusCode.NotFound, HttpStatusCode.MethodNotAllowed, HttpStatusCode.BadRequest],
             [nowhere.StatusCode, posted.StatusCode, extra.StatusCode]);
         var error = JsonSerializer.Deserialize(await nowhere.Content.ReadAsStringAsync(), AdminJson.Default.AdminError)!;
-        Assert.Equal<string>(AdminPaths.All, error.Allowed);
+        Assert.Equal("actors address-places addresses cidrs/add connections events flows ips journal journal/compact members mesh networks networks/create "
+            + "networks/delete nodes/drain nodes/remove nodes/undrain policies policies/test policy-peers ports services status upgrade/finalize verification",
+            string.Join(' ', error.Allowed.Select(path => path["/v1/".Length..])));
     }
 
     [Theory]
@@ -344,8 +346,8 @@ public sealed class AdminServerTests
         var loop = new EventLoop("fab-t loop", _ => { });
         await using var admin = await RunningAdmin.StartAsync(journal);
         var path = admin.SocketPath + "2";
-        await using (var server = new AdminServer(
-            loop, new BrokenView(), journal, "x", NodeEvents.Catalog, TimeProvider.System, admin))
+        var reader = new NodeReader(loop, new BrokenView(), "x", TimeProvider.System);
+        await using (var server = new AdminServer([new StateRoutes(reader, journal)], reader, admin))
         {
             await server.StartAsync(path, CancellationToken.None);
             using var client = AdminClient.Connect(path);
@@ -360,8 +362,7 @@ public sealed class AdminServerTests
     public async Task A_second_agent_does_not_take_the_socket_away()
     {
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
-        await using var second = new AdminServer(
-            admin.Loop, admin.Node, admin.Journal, "x", NodeEvents.Catalog, TimeProvider.System, admin);
+        await using var second = new AdminServer([], admin.Reader, admin);
 
         var e = await Assert.ThrowsAsync<HttpSocketException>(() => second.StartAsync(admin.SocketPath, CancellationToken.None));
 

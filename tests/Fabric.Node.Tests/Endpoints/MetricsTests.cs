@@ -1,10 +1,12 @@
 using System.Net;
+using System.Text;
 using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Endpoints;
+using Fabric.Node.Policies;
 
 namespace Fabric.Node.Tests;
 
@@ -22,14 +24,15 @@ public sealed partial class MetricsTests
         metrics.CniAnswered("ADD", 0, TimeSpan.FromMilliseconds(7));
         metrics.CniAnswered("ADD", 11, TimeSpan.FromSeconds(20));
         metrics.AppendUnknown();
-        await using var server = new MetricsServer(admin.Loop, admin.Node, admin.Journal, metrics, TimeProvider.System, admin);
+        await using var server = new MetricsServer(
+            admin.Reader, admin.Journal, metrics, [new StateMetrics(), new PolicyMetrics(admin.Reader)], TimeProvider.System, admin);
         await server.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
         using var client = new HttpClient { BaseAddress = new Uri(server.Address) };
 
         using var response = await client.GetAsync("/metrics");
         var text = await response.Content.ReadAsStringAsync();
 
-        Assert.Equal(PrometheusText.ContentType, response.Content.Headers.ContentType!.ToString());
+        Assert.Equal("text/plain; version=0.0.4; charset=utf-8", response.Content.Headers.ContentType!.ToString());
         Assert.EndsWith("\n", text, StringComparison.Ordinal);
         var family = "";
         foreach (var line in text.TrimEnd('\n').Split('\n'))
@@ -52,30 +55,33 @@ public sealed partial class MetricsTests
             "fabric_pod_cidr_blocks{cluster_cidr=\"10.244.0.0/16\",state=\"assigned\"} 2",
             "fabric_pod_cidr_blocks{cluster_cidr=\"10.244.0.0/16\",state=\"resting\"} 1", "fabric_cluster_streams_stalled 0",
             "fabric_attachments_stranded 0", "fabric_peers 1", "fabric_peer_path_up{peer=\"node-b\"} 0", "fabric_ready 1", "fabric_drift_found_total 0", "fabric_build_info{version=\"0.1.0\"} 1",
+            "fabric_actor_restarts_total 0", "fabric_pod_events_dropped_total 0", "fabric_journal_writable 1", "fabric_event_loop_responding 1",
+            "fabric_policy_change_seconds_bucket{le=\"30\"} 0", "fabric_policy_pods{state=\"closed\"} 0", "fabric_policy_watches_pods 0",
         ];
         Assert.All(expected, line => Assert.Contains($"\n{line}\n", text, StringComparison.Ordinal));
     }
 
     [Fact]
-    public void What_policies_drop_adds_up_whatever_becomes_of_the_flows_that_count_it()
+    public async Task What_policies_drop_adds_up_whatever_becomes_of_the_flows_that_count_it()
     {
         var metrics = new NodeMetrics("0.1.0");
+        var source = new PolicyMetrics(reader: null!);
         var policies = PolicyState.Empty.Apply(1, new PoliciesChanged("a", [Rule(1, PolicyAction.Accept), Rule(2, PolicyAction.Deny)], [], [], [], [], []));
         Count(0, ("default/a", 100), ("default/b", 10));
-        Assert.Equal("0, 0", Dropped());
+        Assert.Equal("0, 0", await DroppedAsync());
         Count(0, ("default/a", 103), ("default/b", 10));
-        Assert.Equal("3, 0", Dropped());
+        Assert.Equal("3, 0", await DroppedAsync());
         // The pod b is gone, a's flow was made anew, and c is new.
         Count(0, ("default/a", 5), ("default/c", 1));
-        Assert.Equal("9, 0", Dropped());
+        Assert.Equal("9, 0", await DroppedAsync());
         Count(7, ("default/b", 2));
-        Assert.Equal("11, 7", Dropped());
+        Assert.Equal("11, 7", await DroppedAsync());
 
-        void Count(long denied, params (string Pod, long Packets)[] pods) => metrics.Update(policies, new PolicyCounts(
+        void Count(long denied, params (string Pod, long Packets)[] pods) => source.CountDrops(metrics, policies, new PolicyCounts(
             new Dictionary<uint, PacketCount> { [1] = new(denied * 1000, 0), [2] = new(denied, 0) },
             pods.ToDictionary(p => new PodDirection(p.Pod, PolicyDirection.Ingress), p => new PacketCount(p.Packets, 0))));
 
-        string Dropped() => string.Join(", ", PrometheusText.Write(metrics.Families).Split('\n')
+        async Task<string> DroppedAsync() => string.Join(", ", (await TextAsync(metrics)).Split('\n')
             .Where(l => l.StartsWith("fabric_policy_dropped_packets_total{", StringComparison.Ordinal)).Order(StringComparer.Ordinal).Reverse()
             .Select(l => l.Split(' ')[1]));
     }
@@ -84,26 +90,16 @@ public sealed partial class MetricsTests
         PolicyDirection.Egress, PolicyTier.Admin, (int)id, action, null, null, null);
 
     [Fact]
-    public void Label_values_and_help_are_escaped()
+    public async Task A_series_that_is_gone_is_not_exported()
     {
-        var counter = new Counter("a_total", "one\\two\nthree \"four\"", "path");
-        counter.Add("a\"b\\c\nd");
+        var metrics = new NodeMetrics("0.1.0");
+        metrics.Set("up", "help", "peer", [("a", 1), ("b", 1)]);
+        metrics.Set("up", "help", "peer", [("b", 0)]);
 
-        Assert.Equal(
-            """
-            # HELP a_total one\\two\nthree "four"
-            # TYPE a_total counter
-            a_total{path="a\"b\\c\nd"} 1
-
-            """, PrometheusText.Write([counter]));
+        Assert.Equal(["up{peer=\"b\"} 0"], (await TextAsync(metrics)).Split('\n').Where(l => l.StartsWith("up", StringComparison.Ordinal)));
     }
 
-    [Theory]
-    [InlineData("1a")]
-    [InlineData("a-b")]
-    [InlineData("")]
-    public void A_name_outside_the_grammar_is_refused(string name) =>
-        Assert.Throws<ArgumentException>(() => new Gauge(name, "x"));
+    internal static async Task<string> TextAsync(NodeMetrics metrics) => Encoding.UTF8.GetString(await metrics.ExportAsync(CancellationToken.None));
 
     [Fact]
     public async Task A_scrape_is_answered_while_the_event_loop_is_stuck()
@@ -112,7 +108,7 @@ public sealed partial class MetricsTests
         using var release = new ManualResetEventSlim();
         admin.Loop.Post(_ => release.Wait(), null);
         await using var server = new MetricsServer(
-            admin.Loop, admin.Node, admin.Journal, new NodeMetrics("0.1.0"), TimeProvider.System, admin);
+            admin.Reader, admin.Journal, new NodeMetrics("0.1.0"), [new StateMetrics()], TimeProvider.System, admin);
         await server.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
         using var client = new HttpClient { BaseAddress = new Uri(server.Address) };
 
@@ -124,6 +120,6 @@ public sealed partial class MetricsTests
     }
 
     [GeneratedRegex("^(# HELP " + Name + " .*|# TYPE " + Name + " (counter|gauge|histogram)|"
-        + Name + @"(\{" + LabelPair + "(," + LabelPair + @")*\})? (-?[0-9.]+(E[+-]?[0-9]+)?|NaN|[+-]Inf))$")]
+        + Name + @"(\{" + LabelPair + "(," + LabelPair + @")*\})? (-?[0-9.]+([eE][+-]?[0-9]+)?|NaN|[+-]Inf))$")]
     private static partial Regex Line();
 }

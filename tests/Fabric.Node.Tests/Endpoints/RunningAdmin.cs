@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
-using Fabric.Messages;
+using Fabric.Node.Addresses;
 using Fabric.Node.Endpoints;
+using Fabric.Node.Policies;
+using Fabric.Node.Services;
 
 namespace Fabric.Node.Tests;
 
@@ -17,11 +19,13 @@ public sealed class RunningAdmin : IAsyncDisposable, IAdminObserver
         Journal = journal ?? SqliteNodeJournal.Open(JournalPath);
         Node = new SampleNode(Journal);
         Loop = new EventLoop("fab-t loop", Unhandled.Enqueue);
+        var time = TimeProvider.System;
+        Reader = new NodeReader(Loop, Node, tellsJournal ? JournalPath : "/var/lib/fabric/journal.db", time);
         _server = new AdminServer(
-            Loop, Node, Journal, tellsJournal ? JournalPath : "/var/lib/fabric/journal.db", NodeEvents.Catalog, TimeProvider.System, this, Node)
-        {
-            Trials = new SampleTrials(),
-        };
+        [
+            new StateRoutes(Reader, Journal), new JournalRoutes(Reader, Journal, null, time), new OperationRoutes(Loop, Reader, Node, null, time),
+            new AddressRoutes(Reader), new PolicyRoutes(Loop, Reader, new SampleTrials()), new ServiceRoutes(Reader, time),
+        ], Reader, this);
     }
 
     public ConcurrentQueue<Exception> Unhandled { get; } = [];
@@ -33,6 +37,8 @@ public sealed class RunningAdmin : IAsyncDisposable, IAdminObserver
     public SampleNode Node { get; }
 
     public EventLoop Loop { get; }
+
+    public NodeReader Reader { get; }
 
     public string SocketPath => Path.Combine(_directory.FullName, "admin.sock");
 

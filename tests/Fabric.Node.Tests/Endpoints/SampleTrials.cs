@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
+using Fabric.Node.Policies;
 using Fabric.Policy;
 
 namespace Fabric.Node.Tests;

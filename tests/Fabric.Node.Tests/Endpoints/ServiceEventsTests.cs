@@ -19,10 +19,7 @@ public sealed class ServiceEventsTests
         await using var journal = await ServiceJournal.ReadAsync(new MemoryJournal(), ServiceNode.Options, 1, clock, default);
         Assert.Null(await journal.WriteAsync(ServiceState.Empty.With(ServiceScope.Pods, areRead: true), "--services is pods", default));
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
-        await using var server = new AdminServer(admin.Loop, admin.Node, admin.Journal, "x", NodeEvents.Catalog, TimeProvider.System, admin)
-        {
-            ServiceEvents = new Given(journal.Events),
-        };
+        await using var server = new AdminServer([new ServiceRoutes(admin.Reader, TimeProvider.System, null, () => journal.Events)], admin.Reader, admin);
         await server.StartAsync(admin.SocketPath + "2", CancellationToken.None);
         using var client = AdminClient.Connect(admin.SocketPath + "2");
 
@@ -40,6 +37,4 @@ public sealed class ServiceEventsTests
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
         Assert.Contains("--services off", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
-
-    private sealed record Given(INodeJournal Journal) : IServiceEvents;
 }

@@ -4,6 +4,7 @@ using Fabric.Lab;
 using Fabric.Node.Base;
 using Fabric.Node.Install;
 using Fabric.Node.Options;
+using Fabric.Node.Tests.Kubernetes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -309,9 +310,14 @@ public sealed class CniInstallerTests : IDisposable
         Assert.Contains("05-cilium.conflist, which comes before 10-fabric.conflist and calls cilium-cni", installer.Fault, StringComparison.Ordinal);
         Assert.Single(said, s => s.Contains("05-cilium.conflist", StringComparison.Ordinal));
         Assert.NotNull(installer.Installed);
+        var facts = installer.AddTo(NodeNetworkReportTests.Facts());
+        Assert.Equal((installer.Fault, false), (Assert.Single(facts.Conditions), Assert.Single(facts.ObjectConditions).IsTrue));
         File.Delete(At("conf", "05-cilium.conflist"));
         await installer.StepAsync(isReady: true);
         Assert.Null(installer.Fault);
+        facts = installer.AddTo(NodeNetworkReportTests.Facts());
+        Assert.Empty(facts.Conditions);
+        Assert.Equal(new("Installed", true, "Written", installer.Installed), Assert.Single(facts.ObjectConditions));
         Assert.Contains(said, s => s.Contains("new pods get Fabric's network", StringComparison.Ordinal));
     }
 

@@ -82,16 +82,13 @@ public sealed class NodeNetworkReportTests
     }
 
     [Fact]
-    public void It_says_where_the_agent_has_installed_itself_or_why_not_and_which_pods_have_no_network()
+    public void It_has_the_conditions_of_features()
     {
         ObjectCondition Last(NodeFacts facts) => Report(facts).Conditions[^1];
         Assert.Equal("ClusterStore", Last(Facts()).Type);
-        var there = Last(Facts() with { Installed = "/usr/lib/cni/fabric-cni, /etc/cni/net.d/10-fabric.conflist" });
-        Assert.Equal(("Installed", "True", "/usr/lib/cni/fabric-cni, /etc/cni/net.d/10-fabric.conflist"), (there.Type, there.Status, there.Message));
-        var missing = Last(Facts() with { InstallationFault = "read-only" });
-        Assert.Equal(("Installed", "False", "read-only"), (missing.Type, missing.Status, missing.Message));
-        var pods = Last(Facts() with { PodsLeftBehind = "default/db" });
-        Assert.Equal(("PodsLeftBehind", "True", "default/db"), (pods.Type, pods.Status, pods.Message));
+        var there = Last(Facts().WithObjectCondition(new("Installed", true, "Written", "/usr/lib/cni/fabric-cni")));
+        Assert.Equal(("Installed", "True", "Written", "/usr/lib/cni/fabric-cni"), (there.Type, there.Status, there.Reason, there.Message));
+        Assert.Equal("False", Last(Facts().WithObjectCondition(new("Installed", false, "NotWritten", "read-only"))).Status);
     }
 
     [Fact]

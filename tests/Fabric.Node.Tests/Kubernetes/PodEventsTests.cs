@@ -139,10 +139,7 @@ public sealed class PodEventsTests
         while ((await EventsAsync(api)).Length < PodEvents.MostSeries)
             await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.DoesNotContain(await EventsAsync(api), e => e.InvolvedObject.Name == "p1");
-        var family = api.Metrics.Families.Single(f => f.Name == "fabric_pod_events_dropped_total");
-        var text = new System.Text.StringBuilder();
-        family.WriteSamples(text);
-        Assert.Equal("fabric_pod_events_dropped_total 10\n", text.ToString());
+        Assert.Contains("\nfabric_pod_events_dropped_total 10\n", await MetricsTests.TextAsync(api.Metrics), StringComparison.Ordinal);
     });
 
     private static async Task<EventObject[]> EventsAsync(ObservedApi api) =>

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Policies;
 using Fabric.Policy;
 

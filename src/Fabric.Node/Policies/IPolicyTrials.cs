@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Node.Policies;
 
 /// <summary>Says what policies would do if they were applied. Any thread.</summary>
 public interface IPolicyTrials
@@ -12,13 +12,6 @@ public interface IPolicyTrials
     /// <param name="ns">The namespace of such a name without one.</param>
     /// <exception cref="PolicyTrialException">There is no such policy, or the cluster's can't be read.</exception>
     Task<PolicyTestAnswer> TestAsync(ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken);
-}
-
-/// <summary>Tells which connections this node's pods have had. Any thread.</summary>
-public interface IConnectionAnswers
-{
-    /// <param name="of">Whose connections are wanted; empty: those of all pods.</param>
-    Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken);
 }
 
 /// <summary>Thrown when policies can't be tested.</summary>

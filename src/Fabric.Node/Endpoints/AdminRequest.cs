@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Messages;
+using Microsoft.AspNetCore.Http;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>One request to the admin socket.</summary>
+/// <param name="Aborted">Cancelled when the client leaves or the agent stops.</param>
+public sealed record AdminRequest(HttpContext Context, CancellationToken Aborted)
+{
+    public IQueryCollection Query => Context.Request.Query;
+
+    /// <summary>A parameter's value; null if it is missing, empty or repeated.</summary>
+    public string? this[string name] => Query[name] is [{ Length: > 0 } text] ? text : null;
+
+    /// <exception cref="AdminException">The request has another parameter.</exception>
+    public void AllowOnly(params ImmutableArray<string> known)
+    {
+        if (Query.FirstOrDefault(q => !known.Contains(q.Key)) is not { Key: { } name } extra)
+            return;
+        var message = known.Length > 1 ? $"there is no parameter '{name}'; there are {string.Join(", ", known)}"
+            : $"{Context.Request.Path.Value} takes {(known is [var only] ? $"only '{only}'" : "no parameters")}, so not '{name}'";
+        throw new AdminException(400, message, name, extra.Value.ToString(), known);
+    }
+
+    /// <summary>Writes a value as one line of JSON, and flushes it.</summary>
+    public async Task WriteAsync<T>(T value, JsonTypeInfo<T> json)
+    {
+        await JsonSerializer.SerializeAsync(Context.Response.BodyWriter, value, json, Aborted);
+        await Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), Aborted);
+    }
+}
+
+/// <summary>Thrown to refuse an admin request with an HTTP status.</summary>
+public sealed class AdminException(int status, AdminError error) : Exception(error.Error)
+{
+    public AdminException(int status, string message, string? parameter = null, string? value = null, params ImmutableArray<string> allowed)
+        : this(status, new AdminError(message, parameter, value, allowed))
+    {
+    }
+
+    public int Status { get; } = status;
+
+    public AdminError Error { get; } = error;
+}

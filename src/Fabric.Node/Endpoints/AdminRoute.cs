@@ -1,0 +1,31 @@
+using System.Collections.Immutable;
+using Microsoft.AspNetCore.Http;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>Contributes routes to the admin socket. Register it even if its feature is off, so that it can say so and can be asked of other nodes.</summary>
+public interface IAdminRoutes
+{
+    IEnumerable<AdminRoute> Routes { get; }
+}
+
+/// <summary>A path of the admin socket. Other agents may request every GET route.</summary>
+/// <param name="Handle">Runs off the event loop, and throws an <see cref="AdminException"/> to refuse the request.</param>
+/// <param name="Parameters">The query parameters that the route accepts.</param>
+public sealed record AdminRoute(string Path, Func<AdminRequest, Task> Handle, params ImmutableArray<string> Parameters)
+{
+    public const string JsonLines = "application/x-ndjson";
+
+    public string Method { get; init; } = HttpMethods.Get;
+
+    public string ContentType { get; init; } = "application/json";
+
+    /// <summary>Whether the handler rejects unknown parameters itself.</summary>
+    public bool ChecksParameters { get; init; }
+
+    /// <summary>Whether other agents keep the request open indefinitely.</summary>
+    public bool IsLasting { get; init; }
+
+    /// <summary>Takes the matching requests from another route of the same path.</summary>
+    public Predicate<AdminRequest>? When { get; init; }
+}

@@ -1,0 +1,87 @@
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>The admin routes that read the node's journal: its events, a copy of it, and its comparison with the live node.</summary>
+/// <param name="verifier">Null if there is nothing to compare with.</param>
+public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verifier? verifier, TimeProvider time) : IAdminRoutes
+{
+    private readonly SemaphoreSlim _copying = new(1);
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new(AdminPaths.Events, EventsAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines },
+        new(AdminPaths.Journal, ExportAsync, "since") { ContentType = "application/gzip" },
+        new(AdminPaths.Verification, VerifyAsync),
+    ];
+
+    /// <exception cref="AdminException">A parameter is invalid.</exception>
+    public static EventQuery EventQueryOf(AdminRequest request, DateTimeOffset now)
+    {
+        var (query, error) = EventQueryText.Parse(request.Query.SelectMany(p => p.Value.Select(v => KeyValuePair.Create(p.Key, v ?? ""))), now);
+        return query ?? throw new AdminException(400, error!);
+    }
+
+    private async Task EventsAsync(AdminRequest request)
+    {
+        var query = EventQueryOf(request, time.GetUtcNow());
+        var filter = new EventFilter(query, NodeEvents.Catalog);
+        if (filter.Learns)
+        {
+            foreach (var (attachment, port) in (await reader.ReadAsync(request.Aborted)).State.Ports)
+                filter.Know(attachment, port.Request?.Pod);
+        }
+        await new EventStream(journal, NodeEvents.Catalog, query, filter).WriteAsync(request.Context.Response, request.Aborted);
+    }
+
+    private async Task VerifyAsync(AdminRequest request)
+    {
+        if (verifier is null)
+            throw new AdminException(503, "this agent has no Open vSwitch and no kernel to compare with");
+        try
+        {
+            await request.WriteAsync(await verifier.VerifyAsync(request.Aborted), AdminJson.Default.Verification);
+        }
+        catch (HistoryException e)
+        {
+            throw new AdminException(503, e.Message);
+        }
+    }
+
+    /// <summary>Sends a copy, so that the journal may change meanwhile. It is beside the journal for as long as that takes.</summary>
+    /// <remarks>There is one at a time: many could fill the disk, and then no pod could be attached.</remarks>
+    private async Task ExportAsync(AdminRequest request)
+    {
+        var (path, cancellationToken) = (reader.JournalPath, request.Aborted);
+        DateTimeOffset? since = request["since"] is not { } text ? null
+            : EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given
+            : throw new AdminException(400, $"'{text}' is not a time", "since", text, "a time, as for /v1/events");
+        await _copying.WaitAsync(cancellationToken);
+        var bundle = $"{path}.sent{JournalBundle.Extension}";
+        try
+        {
+            // An agent that was killed meanwhile has left its own.
+            foreach (var left in Directory.GetFiles(Path.GetDirectoryName(bundle)!, $"{Path.GetFileName(bundle)}*"))
+                File.Delete(left);
+            // The copy, and the same compressed. A full disk would keep pods from being attached.
+            var services = new FileInfo(Path.Combine(Path.GetDirectoryName(path)!, ServiceHistory.FileName));
+            var room = 3 * (new FileInfo(path).Length + (services.Exists ? services.Length : 0));
+            if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < room)
+                throw new AdminException(503, $"a copy of the journal needs {room >> 20} MiB of free space beside {path}, and there is less");
+            await using (var history = await NodeHistory.OpenAsync(path, cancellationToken))
+            {
+                var from = since is { } start ? await JournalBundle.BeginningAsync(history, start, cancellationToken) : null;
+                await JournalBundle.ExportAsync(history, bundle, from, null, null, cancellationToken);
+            }
+            await using var file = File.OpenRead(bundle);
+            await file.CopyToAsync(request.Context.Response.Body, cancellationToken);
+        }
+        finally
+        {
+            File.Delete(bundle);
+            _copying.Release();
+        }
+    }
+}

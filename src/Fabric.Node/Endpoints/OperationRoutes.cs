@@ -1,0 +1,78 @@
+using Fabric.Actors;
+using Fabric.Messages;
+using Fabric.Node.Cluster;
+using Microsoft.AspNetCore.Http;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>The admin routes that change something. Their parameters are in the query: no request has a body.</summary>
+public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterOperations? operations, JournalCompaction? compaction, TimeProvider time)
+    : IAdminRoutes
+{
+    /// <summary>Shorter than the command's own deadline, so that the reason arrives.</summary>
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(8);
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        OfCluster(AdminPaths.DrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, true, token)),
+        OfCluster(AdminPaths.UndrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, false, token)),
+        OfCluster(AdminPaths.RemoveNode, p => (Node: p.Node(), Uid: p.Text("uid"), Force: p.Flag("force")),
+            (o, a, token) => o.RemoveAsync(a.Node, a.Uid, a.Force, token)),
+        OfCluster(AdminPaths.FinalizeUpgrade, p => p, (o, _, token) => o.FinalizeUpgradeAsync(token)),
+        OfCluster(AdminPaths.AddCidr, p => p.ClusterCidr(), (o, range, token) => o.AddCidrAsync(range, token)),
+        OfCluster(AdminPaths.CreateNetwork, p => (Name: p.Network(), Vni: p.Vni(), Subnets: p.Subnets(), IsRouted: p.Flag("routed")),
+            (o, a, token) => o.CreateNetworkAsync(a.Name, a.Vni, a.Subnets, a.IsRouted, token)),
+        OfCluster(AdminPaths.DeleteNetwork, p => p.Network(), (o, network, token) => o.DeleteNetworkAsync(network, token)),
+        Post(AdminPaths.CompactJournal, p => compaction is null ? null : p.Retention(compaction.Usual), CompactAsync),
+    ];
+
+    /// <param name="run">Called only if all parameters are valid; returns what was done.</param>
+    private AdminRoute Post<T>(string path, Func<OperationParameters, T> parse, Func<T, CancellationToken, Task<string>> run) => new(path, async request =>
+    {
+        var parameters = new OperationParameters(request.Query);
+        var arguments = parse(parameters);
+        var done = parameters.Fault() is { } fault ? throw new AdminException(400, fault) : await run(arguments, request.Aborted);
+        var node = (await reader.ReadAsync(request.Aborted)).Identity.Node;
+        await request.WriteAsync(new OperationAnswer(time.GetUtcNow(), node, done), AdminJson.Default.OperationAnswer);
+    }) { Method = HttpMethods.Post, ChecksParameters = true };
+
+    private AdminRoute OfCluster<T>(
+        string path, Func<OperationParameters, T> parse, Func<IClusterOperations, T, CancellationToken, Task<OperationOutcome>> run) =>
+        Post(path, parse, async (arguments, cancellationToken) =>
+        {
+            var cluster = operations ?? throw new AdminException(503, "this agent runs without a cluster store");
+            return await OnLoopAsync(token => run(cluster, arguments, token), cancellationToken) switch
+            {
+                OperationOutcome.Done done => done.What,
+                OperationOutcome.Refused refused =>
+                    throw new AdminException(refused.Code is RejectionCode.UnknownNode or RejectionCode.UnknownNetwork ? 404 : 409, refused.Message),
+                OperationOutcome.Unavailable failed => throw new AdminException(503, $"not surely done: {failed.Reason}. Ask again, a repeat does no harm"),
+                var other => throw new InvariantBrokenException($"unexpected outcome {other}"),
+            };
+        });
+
+    /// <summary>Compacts without a deadline. The work goes on if the client leaves.</summary>
+    private async Task<string> CompactAsync(Retention? wanted, CancellationToken cancellationToken) => compaction is null || wanted is null
+        ? throw new AdminException(503, "this agent's journal can't be compacted")
+        : (await loop.RunAsync(() => compaction.Run(wanted, CancellationToken.None)).WaitAsync(cancellationToken)).Describe();
+
+    private async Task<OperationOutcome> OnLoopAsync(
+        Func<CancellationToken, Task<OperationOutcome>> operation, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(Deadline, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            return await loop.RunAsync(() => operation(ended.Token)).WaitAsync(ended.Token);
+        }
+        catch (OperationCanceledException) when (late.IsCancellationRequested)
+        {
+            return new OperationOutcome.Unavailable($"the cluster store did not answer within {Deadline.TotalSeconds:0} s");
+        }
+    }
+}
+
+/// <summary>The journal's compaction, for the admin socket.</summary>
+/// <param name="Usual">The retention that holds unless the request names another one.</param>
+/// <param name="Run">Called on the event loop.</param>
+public sealed record JournalCompaction(Retention Usual, Func<Retention, CancellationToken, Task<CompactionReport>> Run);

@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Cluster;
+using Fabric.Node.Remoting;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>The metrics for the state of the node and its cluster.</summary>
+public sealed class StateMetrics : IMetricSource
+{
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        var state = facts.State;
+        metrics.Set("fabric_ports", "Pod interfaces by stage.", "stage", CountBy(state.Ports.Values.Select(p => p.Stage), PortStage.Absent));
+        metrics.Set("fabric_pool_addresses", "Addresses of each pool that are used, free or resting.", ["pool", "state"],
+            PortAnswers.Ips(facts.Now, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
+                new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Resting) }));
+        metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", facts.Programmed.Length);
+        metrics.Set("fabric_reconcile_lag_events", "Journal events that ports and flows do not agree with yet.", Math.Max(0, state.Ordering - facts.ReconciledOrdering));
+        metrics.Set("fabric_switch_connected", "1 while the session with Open vSwitch is up.", facts.SwitchConnected);
+        metrics.Set("fabric_mailbox_depth_max", "The deepest mailbox of all entities.", facts.MailboxDepth);
+        metrics.Set("fabric_actors", "The entities' actors: alive, or stopped and taking no commands.", "state",
+            [("alive", facts.ActorsAlive), ("stopped", facts.ActorsStopped.Count())]);
+        metrics.Set("fabric_peers", "Peers that packets are tunnelled to.", state.Tunnels.Count);
+        metrics.Set("fabric_peer_path_up", "1 if BFD on the path to the peer is up, 0 if not; nothing where BFD is off.", "peer",
+            facts.Paths.Values.Select(p => (p.Peer.Value, p.IsUp ? 1.0 : 0.0)));
+        metrics.Set("fabric_attachments_stranded", "Attachments with addresses of a block that is no longer this node's.", state.Stranded.Length);
+        var zones = (facts.Tracker?.Limits ?? []).Select(l => (Name: l.Zone?.ToString(CultureInfo.InvariantCulture) ?? "all", Limit: l)).ToList();
+        metrics.Set("fabric_conntrack_entries", "Connections that count for a conntrack limit, by zone.", "zone", zones.Select(z => (z.Name, (double)z.Limit.Tracked)));
+        metrics.Set("fabric_conntrack_entries_limit", "The conntrack limit, by zone.", "zone", zones.Select(z => (z.Name, (double)z.Limit.Most)));
+        if (facts.Cluster is { } cluster)
+            Collect(metrics, cluster);
+        if (facts.Remoting is { } remoting)
+            Collect(metrics, remoting);
+        return Task.CompletedTask;
+    }
+
+    private static void Collect(NodeMetrics metrics, ClusterFacts cluster)
+    {
+        metrics.Set("fabric_members", "The cluster's members by state.", "state",
+            CountBy(cluster.Members.Where(m => !m.IsFormer).Select(m => m.State), MemberState.Removed));
+        metrics.Set("fabric_singleton_holder", "1 if the cluster's singletons run on this node.", cluster.IsSingleton);
+        metrics.Set("fabric_pod_cidr_blocks", "Blocks of each cluster CIDR: all (total), held by nodes, resting after they were freed.", ["cluster_cidr", "state"],
+            cluster.ClusterCidrs.SelectMany(c => new (string[], double)[]
+            {
+                ([$"{c.Range.Cidr}", "total"], c.Blocks), ([$"{c.Range.Cidr}", "assigned"], c.Assigned), ([$"{c.Range.Cidr}", "resting"], c.Resting),
+            }));
+        metrics.Set("fabric_cluster_streams_stalled", "Streams of the cluster that hold what this version can't read.", cluster.Stalls.Length);
+    }
+
+    private static void Collect(NodeMetrics metrics, RemotingFacts remoting)
+    {
+        var reachable = remoting.Members.Count(m => m.IsReachable);
+        metrics.Set("fabric_agents", "The agents of the Akka cluster, as this one sees them: reachable or not.", "state",
+            [("reachable", reachable), ("unreachable", remoting.Members.Length - reachable)]);
+        var refusals = metrics.Counter("fabric_remoting_refusals_total", "Connections of others that remoting has refused.", "reason");
+        foreach (var (reason, count) in remoting.Refusals)
+            refusals.WithLabels(JsonNamingPolicy.SnakeCaseLower.ConvertName($"{reason}")).IncTo(count);
+    }
+
+    private static IEnumerable<(string, double)> CountBy<T>(IEnumerable<T> values, T except)
+        where T : struct, Enum
+    {
+        var counts = values.CountBy(v => v).ToDictionary();
+        return Enum.GetValues<T>().Except([except]).Select(v => (v.ToString().ToLowerInvariant(), (double)counts.GetValueOrDefault(v)));
+    }
+}

@@ -1,0 +1,89 @@
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Node.Endpoints;
+
+/// <summary>The admin routes for the present state of the node and its cluster.</summary>
+public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdminRoutes
+{
+    private readonly StreamTimes _times = new(journal, NodeEvents.Catalog);
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new(AdminPaths.Status, StatusAsync),
+        new(AdminPaths.Members, MembersAsync) { ChecksParameters = true },
+        new(AdminPaths.Networks, async r => await r.WriteAsync(NodeAnswers.Networks(await reader.ReadAsync(r.Aborted)), AdminJson.Default.NetworksAnswer)),
+        new(AdminPaths.Actors, async r => await r.WriteAsync(NodeAnswers.Actors(await reader.ReadAsync(r.Aborted)), AdminJson.Default.ActorsAnswer)),
+        new(AdminPaths.Mesh, MeshAsync, "network"),
+        new(AdminPaths.Ports, PortsAsync, "of"),
+        new(AdminPaths.Ips, IpsAsync),
+        new(AdminPaths.Flows, FlowsAsync),
+    ];
+
+    private async Task StatusAsync(AdminRequest request)
+    {
+        JournalAnswer answer;
+        try
+        {
+            answer = JournalAnswers.Of(reader.JournalPath, await journal.ReadHorizonAsync(request.Aborted));
+        }
+        catch (JournalException e)
+        {
+            // The status is asked for when something is wrong, so it must not depend on a readable journal.
+            answer = JournalAnswers.Of(reader.JournalPath, e);
+        }
+        await request.WriteAsync(NodeAnswers.Status(await reader.ReadAsync(request.Aborted), answer), AdminJson.Default.StatusAnswer);
+    }
+
+    /// <summary>With <c>watch=true</c>, one line now and one after each change, until the client leaves. Changes that come together are one line.</summary>
+    private async Task MembersAsync(AdminRequest request)
+    {
+        var isWatch = request.Query.Count == 1 && request["watch"] == "true";
+        if (isWatch)
+            request.Context.Response.ContentType = AdminRoute.JsonLines;
+        else
+            request.AllowOnly();
+        while (true)
+        {
+            var seen = reader.ClusterChanges.Count;
+            await request.WriteAsync(NodeAnswers.Members(await reader.ReadAsync(request.Aborted)), AdminJson.Default.MembersAnswer);
+            if (!isWatch)
+                return;
+            await reader.ClusterChanges.WaitAsync(seen, request.Aborted);
+        }
+    }
+
+    private async Task MeshAsync(AdminRequest request)
+    {
+        var facts = await reader.ReadAsync(request.Aborted);
+        var networks = facts.State.Networks;
+        NetworkEvent.NetworkJoined? network = null;
+        if (request["network"] is { } name && (!NetworkName.TryParse(name, null, out var wanted) || !networks.TryGetValue(wanted, out network)))
+            throw new AdminException(404, PeerAnswers.NotIn(name, networks.Keys), "network", name, [.. networks.Keys.Select(n => n.Value)]);
+        var since = await _times.TunnelsAsync(facts.State, network?.Network, request.Aborted);
+        await request.WriteAsync(NodeAnswers.Mesh(facts, since, network), AdminJson.Default.MeshAnswer);
+    }
+
+    private async Task PortsAsync(AdminRequest request)
+    {
+        var facts = await reader.ReadAsync(request.Aborted);
+        var answer = PortAnswers.Ports(facts.Now, await _times.PortsAsync(facts.State, request.Aborted));
+        if (request["of"] is { } name)
+            answer = answer with { Ports = [.. answer.Ports.Where(p => p.IsCalled(name))] };
+        await request.WriteAsync(answer, AdminJson.Default.PortsAnswer);
+    }
+
+    private async Task IpsAsync(AdminRequest request)
+    {
+        var facts = await reader.ReadAsync(request.Aborted);
+        await request.WriteAsync(PortAnswers.Ips(facts.Now, await _times.PortsAsync(facts.State, request.Aborted)), AdminJson.Default.IpsAnswer);
+    }
+
+    private async Task FlowsAsync(AdminRequest request)
+    {
+        var facts = await reader.ReadAsync(request.Aborted);
+        var answer = await FlowAnswers.FlowsAsync(facts.Now, facts.Programmed.Select(f => f.Text.Text), journal, request.Aborted);
+        await request.WriteAsync(answer, AdminJson.Default.FlowsAnswer);
+    }
+}

@@ -1,0 +1,163 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+using Fabric.Policy;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Fabric.Node.Policies;
+
+/// <summary>The admin routes for network policies: rules, peers, recorded connections and dry runs.</summary>
+/// <param name="trials">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
+public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrials? trials) : IAdminRoutes
+{
+    /// <summary>The API server takes objects of 1.5 MiB, and a file may have several.</summary>
+    private const int MaxPolicyBytes = 8 * 1024 * 1024;
+
+    private const string Disabled = "this agent follows no policies: it runs without the Kubernetes API, or with --network-policy off";
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new(AdminPaths.Policies, PoliciesAsync, "at"),
+        new(AdminPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
+        new(AdminPaths.Connections, ConnectionsAsync, "of", "most"),
+        new(AdminPaths.TestPolicies, DryRunAsync, "delete", "namespace") { Method = HttpMethods.Post },
+    ];
+
+    internal PolicyFollower? Follower { get; init; }
+
+    internal PolicyStatistics? Statistics { get; init; }
+
+    internal ClusterConnections? Connections { get; init; }
+
+    private async Task PoliciesAsync(AdminRequest request)
+    {
+        var answer = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => Task.FromResult(past.Policies()), request.Aborted)
+            : await PresentAsync(request.Aborted);
+        await request.WriteAsync(answer, AdminJson.Default.PoliciesAnswer);
+    }
+
+    private async Task<PoliciesAnswer> PresentAsync(CancellationToken cancellationToken)
+    {
+        var facts = await reader.ReadAsync(cancellationToken);
+        var (known, counts) = await reader.OnLoopAsync(async () =>
+            (Follower?.Read(), Statistics is null ? null : await Statistics.CountAsync(facts.State, onlyDrops: false, cancellationToken)), cancellationToken);
+        return PolicyAnswers.Policies(facts.Now, counts, known?.Faults ?? [], known?.Conditions ?? []);
+    }
+
+    private async Task PeersAsync(AdminRequest request)
+    {
+        var sets = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
+        foreach (var text in request.Query["set"].OfType<string>())
+        {
+            var at = text.LastIndexOf('@');
+            sets[at < 0 ? text : text[..at]] = at < 0 ? null : text[(at + 1)..];
+        }
+        try
+        {
+            var isForAll = request["for"] == "all";
+            if (Follower is null || !await loop.RunAsync(() => Follower.Peers.TellAsync(
+                    sets.ToImmutable(), isForAll, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
+                throw new AdminException(503, "this agent does not know the peers of policies; ask the one with the singletons");
+        }
+        catch (FormatException e)
+        {
+            throw new AdminException(400, e.Message, "set");
+        }
+
+        async Task WriteAsync(IReadOnlyList<PolicyPeersLine> lines)
+        {
+            foreach (var line in lines)
+                await request.WriteAsync(line, AdminJson.Default.PolicyPeersLine);
+            // The first, empty line says that there will be others.
+            if (lines.Count == 0)
+                await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
+        }
+    }
+
+    private async Task ConnectionsAsync(AdminRequest request)
+    {
+        var most = int.MaxValue;
+        if (request.Query["most"] is [{ } number] && !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out most))
+            throw new AdminException(400, "most must be a whole number", "most", number);
+        var of = request.Query["of"].OfType<string>().Select(text => ScopeIn(text)
+            ?? throw new AdminException(400, "of must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
+        var connections = Connections ?? throw new AdminException(503, Disabled);
+        await request.WriteAsync(await connections.ReadOwnAsync(of, most, request.Aborted), AdminJson.Default.ConnectionsAnswer);
+    }
+
+    private async Task DryRunAsync(AdminRequest request)
+    {
+        if (trials is null)
+            throw new AdminException(503, Disabled);
+        var ns = request["namespace"] ?? "default";
+        ImmutableArray<string> deleted = [.. request.Query["delete"].OfType<string>()];
+        try
+        {
+            var changed = await PoliciesInAsync(request.Context, ns, request.Aborted);
+            if (changed.IsEmpty && deleted.IsEmpty)
+                throw new PolicyTrialException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
+            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, request.Aborted), AdminJson.Default.PolicyTestAnswer);
+        }
+        catch (PolicyTrialException e)
+        {
+            throw new AdminException(e.Parameter is null ? 503 : 400, e.Message, e.Parameter, e.Value);
+        }
+    }
+
+    /// <summary>The policies in the request's body: one object, or a List of objects, in which others are left out.</summary>
+    /// <exception cref="PolicyTrialException">It is no JSON, or there is something wrong with a policy.</exception>
+    private static async Task<ImmutableArray<PolicyDefinition>> PoliciesInAsync(HttpContext context, string ns, CancellationToken cancellationToken)
+    {
+        // All other requests are without a body.
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+            limit.MaxRequestBodySize = MaxPolicyBytes;
+        try
+        {
+            using var body = new MemoryStream();
+            await context.Request.Body.CopyToAsync(body, cancellationToken);
+            if (body.Length == 0)
+                return [];
+            using var json = JsonDocument.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
+            // The policies keep parts of it.
+            var root = json.RootElement.Clone();
+            var all = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
+                ? items.EnumerateArray().ToArray() : [root];
+            ImmutableArray<PolicyDefinition> policies = [.. all.Select(o => PolicyManifest.Read(o, ns)).OfType<PolicyDefinition>()];
+            return policies.FirstOrDefault(p => !p.Problems.IsEmpty) is { Problems: [var first, ..] } wrong
+                ? throw new PolicyTrialException($"{wrong.Ref}: {string.Join("; ", wrong.Problems)}", first.Field, first.Value)
+                : policies;
+        }
+        catch (JsonException e)
+        {
+            throw new PolicyTrialException($"the request's body must be policies as JSON: {e.Message}", "body", "");
+        }
+        catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            throw new PolicyTrialException($"the policies have more than {MaxPolicyBytes >> 20} MiB: test fewer at once", "body", "");
+        }
+    }
+
+    private static PodScope? ScopeIn(string text)
+    {
+        try
+        {
+            return PeerSelector.Parse(text) is { Ports: [], Block: null, Attachments: [] } selector ? selector.Scope : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>What the agent knows of policies beside the node's state.</summary>
+/// <param name="Faults">What is wrong with policies, so that a part of them is not applied.</param>
+/// <param name="Conditions">Why the state may be behind the cluster's policies, or let more or less through than they say.</param>
+/// <param name="WatchesPods">Whether this agent watches all pods of the cluster.</param>
+public sealed record PolicyFacts(ImmutableArray<PolicyFaultEntry> Faults, ImmutableArray<string> Conditions, bool WatchesPods);

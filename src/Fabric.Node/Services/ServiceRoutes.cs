@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+
+namespace Fabric.Node.Services;
+
+/// <summary>The admin routes for Services and their events.</summary>
+/// <param name="status">Called on the event loop; null if Services are off.</param>
+/// <param name="journal">Null if Services are off.</param>
+public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<ServiceFacts>? status = null, Func<INodeJournal>? journal = null) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new(AdminPaths.Services, ServicesAsync, "at"),
+        new(AdminPaths.Events, EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsOfServices, ChecksParameters = true },
+    ];
+
+    private async Task ServicesAsync(AdminRequest request)
+    {
+        var answer = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => past.ServicesAsync(request.Aborted), request.Aborted)
+            : await PresentAsync(request.Aborted);
+        await request.WriteAsync(answer, AdminJson.Default.ServicesAnswer);
+    }
+
+    private async Task<ServicesAnswer> PresentAsync(CancellationToken cancellationToken)
+    {
+        var known = await reader.OnLoopAsync(() => Task.FromResult(status?.Invoke()), cancellationToken);
+        return ServiceAnswers.Services((await reader.ReadAsync(cancellationToken)).Now, known?.Faults ?? [], known?.Conditions ?? []);
+    }
+
+    private Task EventsAsync(AdminRequest request)
+    {
+        var query = JournalRoutes.EventQueryOf(request, time.GetUtcNow());
+        var events = journal?.Invoke() ?? throw new AdminException(400, "this agent serves no Services (--services off)", "kind", query.Kind);
+        return new EventStream(events, ServiceEvents.Catalog, query, new EventFilter(query, ServiceEvents.Catalog))
+            .WriteAsync(request.Context.Response, request.Aborted);
+    }
+}
+
+/// <summary>What the agent knows of Services beside the node's state.</summary>
+/// <param name="Faults">What is wrong with Services, so that a part of them is not served.</param>
+/// <param name="Conditions">Why the state may be behind what the API says.</param>
+public sealed record ServiceFacts(ImmutableArray<ServiceFaultEntry> Faults, ImmutableArray<string> Conditions);
