@@ -35,8 +35,7 @@ internal static class FlowCauses
         .. state.Tunnels.Keys.Select(peer => Tunnel.Id(peer)),
         .. state.NetworkTunnels.Keys,
         .. state.Networks.Keys.Select(n => new PersistenceId(Owners.NetworkKind, n.Value)),
-        .. state.Agent is { } agent ? new[] { PoliciesChanged.Stream(agent.Node), ServiceEvents.Stream(agent.Node), EgressChanged.Stream(agent.Node) } : [],
-        .. state.Egress.Ways.Values.Select(w => w.Owner),
+        .. state.Agent is { } agent ? HistoryFeatures.Of<IFlowOwner>().SelectMany(f => f.OwnersIn(state, agent.Node)) : [],
         .. state.Bridge.Configured is { } bridge ? new[] { Bridge.Id(bridge.Bridge) } : [],
     ];
 }

@@ -9,20 +9,12 @@ public static class PortAnswers
     public static PortsAnswer Ports(StateAt at, IReadOnlyDictionary<AttachmentId, PortTimes> times) => new(
         at.At, at.Node, at.State.Ordering,
         [
-            .. at.State.Ports.Select(p => new PortEntry(
-                p.Key.Container, p.Key.IfName, p.Value.Request?.Pod, p.Value.Request?.Network, Names.Of(p.Value.Stage),
-                times.GetValueOrDefault(p.Key)?.StageSince, p.Value.Addresses, p.Value.OfPort,
-                p.Value.Request?.HostInterface, p.Value.Request?.Mac, p.Value.Retries,
-                p.Value.Request?.UserBridge is null ? p.Value.Request?.Virtual?.Network : null)
-            {
-                Egress = EgressOf(at.State, p.Value),
-                UserBridge = p.Value.Request?.UserBridge is { } user ? new UserBridgeEntry(user.Bridge, user.Vlans, p.Value.Ready?.UserOfPort) : null,
-            }),
+            .. at.State.Ports.Select(p => HistoryFeatures.Of<IPortDetails>().Aggregate(
+                new PortEntry(p.Key.Container, p.Key.IfName, p.Value.Request?.Pod, p.Value.Request?.Network, Names.Of(p.Value.Stage),
+                    times.GetValueOrDefault(p.Key)?.StageSince, p.Value.Addresses, p.Value.OfPort,
+                    p.Value.Request?.HostInterface, p.Value.Request?.Mac, p.Value.Retries, p.Value.Request?.Virtual?.Network),
+                (entry, feature) => feature.AddTo(entry, p.Value, at.State))),
         ], at.AsOf);
-
-    private static EgressWay? EgressOf(NodeState state, PortState port) =>
-        port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.Of(pod)?.Number is { } number
-            ? state.Egress.Ways.GetValueOrDefault(number) : null;
 
     public static IpsAnswer Ips(StateAt at, IReadOnlyDictionary<AttachmentId, PortTimes> times) => new(
         at.At, at.Node, at.State.Ordering, [.. at.State.Pools.Select(p => Pool(at, p.Key, p.Value, times))], at.AsOf);

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -54,19 +53,11 @@ public sealed class Causes(NodeHistory history)
     {
         if (!Cookie.TryRead(cookie, out var ours))
             return null;
-        if (ours.Kind == FlowKind.Policy)
-        {
-            // All flows of policies follow from one stream, which no event names.
-            return (await history.StreamsAsync(ObservedPolicies.Prefix, cancellationToken)).Select(s => PersistenceId.Parse(s.Key))
-                .Where(s => CauseSet.Of(s).Id == (long)ours.CauseSet).Select(s => (PersistenceId?)s).FirstOrDefault();
-        }
         var id = (long)ours.CauseSet;
-        if (ours.Kind == FlowKind.Service)
+        foreach (var feature in HistoryFeatures.Of<IFlowOwner>().Where(f => f.Kind == ours.Kind))
         {
-            // Their stream is in another journal, and has the node's name.
-            return (await history.StreamsAsync($"{NodeLife.PersistenceKind}/", cancellationToken))
-                .Select(node => new PersistenceId(ServiceEvents.StreamKind, node.Key))
-                .Where(s => CauseSet.Of(s).Id == id).Select(s => (PersistenceId?)s).FirstOrDefault();
+            if ((await feature.UnnamedOwnersAsync(history, cancellationToken)).Where(s => CauseSet.Of(s).Id == id).ToList() is [var unnamed, ..])
+                return unnamed;
         }
         var texts = await history.Journal.ReadTextsAsync([id], cancellationToken);
         return texts.TryGetValue(id, out var text) && text.StartsWith(CauseSet.Prefix, StringComparison.Ordinal)
@@ -113,11 +104,9 @@ public sealed class Causes(NodeHistory history)
         bool Makes(RecordedEvent e) => e.Event is not FlowEvent and IInterningEvent interning && interning.Texts.Any(t => t.Id == cause);
     }
 
-    // Virtual networks and egress objects have no streams of their own on a node; a stream of the node records what it makes of them.
+    // Virtual networks have no streams of their own on a node; a stream of the node records what it makes of them.
     private async Task<IEnumerable<PersistenceId>> StreamsOfAsync(PersistenceId owner, CancellationToken cancellationToken) =>
-        owner.Kind is PoliciesChanged.StreamKind or EgressChanged.StreamKind ? [ClusterObserver.Id(owner)]
-        : owner.Kind == EgressWay.OwnerKind
-            ? await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{EgressChanged.StreamKind}/", cancellationToken)
+        Owners.FeatureOf(owner) is { } feature ? await feature.StreamsOfAsync(history, owner, cancellationToken)
         : owner.Kind == Owners.NetworkKind
             ? await history.StreamsAsync($"{NodeNetworks.PersistenceKind}/", cancellationToken)
             : [owner];

@@ -17,11 +17,9 @@ public static class Owners
             && state.Ports.GetValueOrDefault(attachment)?.Request?.Pod is { } pod ? $"pod {pod}" : $"attachment {id.Key}",
         { Kind: Tunnel.PersistenceKind } id => $"peer {id.Key}",
         { Kind: NetworkKind } id => $"network {id.Key}",
-        { Kind: PoliciesChanged.StreamKind } => "policies",
-        { Kind: ServiceEvents.StreamKind } => "Services",
-        { Kind: EgressWay.OwnerKind } id => $"EgressAddress {id.Key}",
-        { Kind: EgressChanged.StreamKind } => "egress addresses",
         { Kind: Bridge.PersistenceKind } => "the bridge itself",
-        { } id => id.Value,
+        { } id => FeatureOf(id)?.Describe(id) ?? id.Value,
     };
+
+    internal static IFlowOwner? FeatureOf(PersistenceId owner) => HistoryFeatures.Of<IFlowOwner>().FirstOrDefault(f => f.Describe(owner) is not null);
 }

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -12,7 +10,8 @@ internal static class StateItems
 
     /// <param name="members">Null if the journal does not know them.</param>
     public static IEnumerable<StateItem> Of(NodeState state, PastMembers? members) =>
-        Ports(state).Concat(Addresses(state)).Concat(Peers(state)).Concat(Own(state)).Concat(Policies(state)).Concat(Egress(state))
+        Ports(state).Concat(Addresses(state)).Concat(Peers(state)).Concat(Own(state))
+            .Concat(state.Agent is { } agent ? HistoryFeatures.Of<IDiffSource>().SelectMany(f => f.Items(state, agent.Node)) : [])
             .Concat(members is null ? [] : Members(state, members));
 
     private static IEnumerable<StateItem> Ports(NodeState state) => state.Ports.Select(p => new StateItem(
@@ -62,47 +61,6 @@ internal static class StateItems
                 ], new ToldBy(Bridge.Id(b.Bridge)));
         }
     }
-
-    private static IEnumerable<StateItem> Policies(NodeState state)
-    {
-        if (state.Agent is not { } agent)
-            yield break;
-        var told = ClusterObserver.Id(PoliciesChanged.Stream(agent.Node));
-        foreach (var r in state.Policies.Rules.Values)
-        {
-            yield return new StateItem("rule", $"{r.Id}", r.ToString(),
-                [
-                    ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers)), ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])),
-                    ("order", $"{r.Order}"),
-                ], new ToldBy(told, $"{r.Id}"));
-        }
-        foreach (var p in state.Policies.Pods.Values)
-        {
-            yield return new StateItem("policies of pod", p.Key, p.Key,
-                [
-                    ("ingress", Standing(p, p.IsIngressIsolated)), ("egress", Standing(p, p.IsEgressIsolated)),
-                    ("rules", string.Join("; ", p.Rules.Select(r => state.Policies.Rules.GetValueOrDefault(r.Rule)?.ToString()).Distinct())),
-                ], new ToldBy(told, p.Key), new PodRef(p.Namespace, p.Name, ""));
-        }
-        foreach (var (name, members) in state.Policies.Sets)
-            yield return new StateItem("peers", name, name, [("addresses", Join(members))], new ToldBy(told, name));
-    }
-
-    private static IEnumerable<StateItem> Egress(NodeState state)
-    {
-        if (state.Agent is not { } agent)
-            yield break;
-        var told = ClusterObserver.Id(EgressChanged.Stream(agent.Node));
-        foreach (var way in state.Egress.Ways.Values)
-            yield return new StateItem("egress address", way.Name, way.Name, [("addresses", Join(way.Exits))], new ToldBy(told, way.Name));
-        foreach (var (key, pod) in state.Egress.Pods)
-        {
-            if (pod.Number is { } number && state.Egress.Ways.GetValueOrDefault(number) is { } way)
-                yield return new StateItem("egress of pod", key, key, [("leaves by", $"EgressAddress {way.Name}")], new ToldBy(told, key), pod.Pod);
-        }
-    }
-
-    private static string Standing(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";
 
     private static IEnumerable<StateItem> Members(NodeState state, PastMembers members) =>
         members.With(state).Where(m => !m.IsFormer).Select(m => new StateItem(Member, m.Node.Value, m.Node.Value,

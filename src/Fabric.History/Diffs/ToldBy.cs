@@ -19,18 +19,9 @@ internal readonly record struct ToldBy(PersistenceId Stream, string Subject = ""
         NodeEvent => e is NodeEvent.PodCidrsAdopted or NodeEvent.PodCidrsWithdrawn,
         NetworkEvent.NetworkJoined joined => joined.Network.Value == Subject,
         NetworkEvent.NetworkLeft left => left.Network.Value == Subject,
-        PoliciesChanged change => IsAbout(change),
-        EgressChanged change => change.Ways.Select(w => w.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.FreedPods).Contains(Subject),
         ClusterEventObserved seen => seen.Payload.TryGetProperty("node", out var node) && node.ValueEquals(Subject),
-        _ => true,
+        _ => IsAbout(e, Subject),
     };
 
-    /// <summary>Whether policies changed for the subject: a rule's number, a pod, or a set of peers.</summary>
-    private bool IsAbout(PoliciesChanged change)
-    {
-        var subject = Subject;
-        return change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Any(id => $"{id}" == subject)
-            || change.Pods.Select(p => p.Key).Concat(change.FreedPods).Contains(subject)
-            || change.Sets.Select(s => s.Set).Concat(change.RemovedSets).Contains(subject);
-    }
+    private static bool IsAbout(IEvent e, string subject) => HistoryFeatures.Of<IDiffSource>().All(f => f.IsAbout(e, subject) != false);
 }

@@ -50,7 +50,11 @@ public sealed class Verifier(string journal, string database, string runDirector
         var ovs = await LiveSwitch.ReadAsync(bridge.Bridge, database, runDirectory, time, cancellationToken);
         var kernel = KernelReader.Read(state);
         var texts = await history.Journal.ReadTextsAsync([.. state.Flows.Programmed], cancellationToken);
-        Difference[] all = [.. SwitchComparison.Of(state, texts, ovs), .. UserBridgeComparison.Of(state, ovs.Rows), .. KernelComparison.Of(state, kernel)];
+        Difference[] all =
+        [
+            .. SwitchComparison.Of(state, texts, ovs), .. HistoryFeatures.Of<IPortDetails>().SelectMany(f => f.Compare(state, ovs.Rows)),
+            .. KernelComparison.Of(state, kernel),
+        ];
         if (!withCauses)
             all = [.. all.Select(d => d with { Because = null })];
         var changes = served is null ? [] : await ServiceHistory.LastChangesAsync(

@@ -81,15 +81,9 @@ public sealed class Exchanges(IPacketTracer tracer)
             if (next != VirtualMac.Value)
                 packet = packet.With(OxmField.EthDst, next.Bits);
         }
-        // The sender's MAC was only a sign for the host, which answers the virtual router.
-        if (journey.End is JourneyEnd.ToHost { Egress: not null })
-            packet = packet.With(OxmField.EthDst, VirtualMac.Value.Bits);
         if (journey.End is JourneyEnd.LeftFor left)
-        {
-            var key = VniOf(output.Packet);
-            packet = Headers.FromTunnel(
-                packet, output.Port.Value, key.IsOfEgress ? Vni.OfEgressAnswers : key, left.Vtep, OwnVtep(last.Node, left.Vtep));
-        }
+            packet = Headers.FromTunnel(packet, output.Port.Value, VniOf(output.Packet), left.Vtep, OwnVtep(last.Node, left.Vtep));
+        packet = HistoryFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
         return await WalkAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
 
@@ -107,7 +101,8 @@ public sealed class Exchanges(IPacketTracer tracer)
                 return new Journey(hops.ToImmutable(), untracked);
             }
             marks[at.Name] = MarkAfter(trace, marks.GetValueOrDefault(at.Name));
-            var end = EndOf(at, trace, ends, packet);
+            var explained = trace.Verdict is TraceVerdict.Sent { Outputs: [var first, ..] } ? first.Packet : packet;
+            var end = HistoryFeatures.Of<ITraceStep>().Aggregate(EndOf(at, trace), (plain, step) => step.Explain(plain, explained, ends));
             hops.Add(new Hop(at, from, trace, WordsOf(end)));
             if (end is JourneyEnd.Delivered through && hops.Count < MostHops
                 && ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet is var got
@@ -144,25 +139,22 @@ public sealed class Exchanges(IPacketTracer tracer)
             ? trace with { Verdict = new TraceVerdict.Dropped(DropReason.ByFlow, only.Flow.Table, only.Flow) }
             : trace;
 
-    private static JourneyEnd EndOf(PastNode node, PacketTrace trace, JudgedEnds ends, Packet packet)
+    private static JourneyEnd EndOf(PastNode node, PacketTrace trace)
     {
         switch (trace.Verdict)
         {
             case TraceVerdict.Dropped dropped:
-                return new JourneyEnd.Dropped(node, dropped)
-                {
-                    Ruling = ends.Refusal(node.State, dropped.Table), EgressFault = EgressTrail.Refusal(node, dropped, packet),
-                };
+                return new JourneyEnd.Dropped(node, dropped);
             case TraceVerdict.Unknown unknown:
                 return new JourneyEnd.Unknown(node, $"'{unknown.What}' can't be followed");
         }
         var output = ((TraceVerdict.Sent)trace.Verdict).Outputs[0];
         if (output.Port.Value == node.Bridge?.GatewayOfPort.Value || output.Port == Ovs.OpenFlow.OfPort.Local)
-            return new JourneyEnd.ToHost(node) { Egress = EgressTrail.ToHost(node, output.Packet) };
+            return new JourneyEnd.ToHost(node);
         if (output.Port.Value == node.Bridge?.TunnelOfPort.Value)
         {
             return Headers.VtepOf(output.Packet) is { } vtep
-                ? new JourneyEnd.LeftFor(node, PeerAt(node, vtep), vtep) { Egress = EgressTrail.ToPeer(node, output.Packet) }
+                ? new JourneyEnd.LeftFor(node, PeerAt(node, vtep), vtep)
                 : new JourneyEnd.Unknown(node, "it goes into the tunnel without a destination");
         }
         return node.AttachmentAt(output.Port.Value) is var (id, port)

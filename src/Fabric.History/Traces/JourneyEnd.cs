@@ -21,21 +21,21 @@ public abstract record JourneyEnd
     /// <summary>It went to a node's own network stack, which serves it or routes it on.</summary>
     public sealed record ToHost(PastNode Node) : JourneyEnd
     {
-        /// <summary>Under which address it leaves the cluster; null if that is the node's own, or it does not leave.</summary>
-        public string? Egress { get; init; }
+        /// <summary>What a feature does with it there, as the end of the sentence "where it …"; null if nothing.</summary>
+        public string? Onward { get; init; }
 
-        public override string ToString() => $"handed to the host of {Node.Name}{(Egress is null ? "" : $", where it {Egress}")}";
+        public override string ToString() => $"handed to the host of {Node.Name}{(Onward is null ? "" : $", where it {Onward}")}";
     }
 
     /// <summary>It left for a node whose journal is not at hand.</summary>
     /// <param name="Peer">Null if no peer with this VTEP is known.</param>
     public sealed record LeftFor(PastNode Node, NodeName? Peer, IpAddress Vtep) : JourneyEnd
     {
-        /// <inheritdoc cref="ToHost.Egress"/>
-        public string? Egress { get; init; }
+        /// <inheritdoc cref="ToHost.Onward"/>
+        public string? Onward { get; init; }
 
         public override string ToString() => Peer is { } peer
-            ? Egress is not null ? $"sent by {Node.Name} to {peer} ({Vtep}), where it {Egress}" : $"sent by {Node.Name} to {peer} ({Vtep}); give that node's --journal too to follow it there"
+            ? Onward is not null ? $"sent by {Node.Name} to {peer} ({Vtep}), where it {Onward}" : $"sent by {Node.Name} to {peer} ({Vtep}); give that node's --journal too to follow it there"
             : $"sent by {Node.Name} to the VTEP {Vtep}, where no peer is known";
     }
 
@@ -45,14 +45,14 @@ public abstract record JourneyEnd
         /// <summary>What the policies say that ask for the drop; null if none do.</summary>
         public PolicyRuling? Ruling { get; init; }
 
-        /// <summary>Why the pod does not leave the cluster; null if that is not the reason.</summary>
-        public string? EgressFault { get; init; }
+        /// <summary>Why a feature's flow drops it; null if no feature explains it.</summary>
+        public string? Reason { get; init; }
 
         /// <summary>Why the connection tracker takes no new connection; null if that is not the reason.</summary>
         public string? TrackerFault { get; init; }
 
         public override string ToString() => $"dropped on {Node.Name}"
-            + ((TrackerFault ?? Ruling?.Reason ?? EgressFault) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
+            + ((TrackerFault ?? Ruling?.Reason ?? Reason) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
     }
 
     /// <summary>Its end is unknown: a flow has an action that can't be followed, or the packet goes where the journal explains nothing.</summary>

@@ -59,32 +59,6 @@ public sealed class ExchangeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Out_of_the_cluster_the_egress_object_is_named_with_its_address_and_who_has_that()
-    {
-        foreach (var node in new[] { _a, _b })
-            await node.ChangeEgressAsync(_b.Name, "default/web");
-        Assert.Equal("handed to the host of node-b, where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
-            await OutAsync("default/web", _a, _b));
-        Assert.Equal("sent by node-a to node-b (172.30.0.2), where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
-            await OutAsync("default/web", _a));
-        Assert.Equal("handed to the host of node-a, and answered", await OutAsync("default/cache", _a, _b));
-
-        await _a.ChangeEgressAsync(null, "default/web");
-        Assert.Equal("dropped on node-a: no node has 192.0.2.77 of EgressAddress billing", await OutAsync("default/web", _a, _b));
-
-        // The flow that drops leads back to the object's change.
-        var exchange = await AskAsync("default/web", "198.51.100.1", PacketProtocol.Tcp, false, _a);
-        var flow = Assert.IsType<JourneyEnd.Dropped>(exchange.Packet!.End).Verdict.Flow!;
-        await using var history = await NodeHistory.OpenAsync(_a.Path, default);
-        var why = await new Causes(history).OfFlowAsync(flow.ToString(), flow.Cookie, _a.State, default);
-        Assert.Equal("EgressAddress billing", why.Words);
-        Assert.Contains(why.Chain.Links, l => l.Entity == EgressChanged.Stream(_a.Name) && l.SequenceNr == 2);
-
-        async Task<string> OutAsync(string pod, params WrittenNode[] nodes) =>
-            (await AskAsync(pod, "198.51.100.1", PacketProtocol.Tcp, false, nodes)).ToString();
-    }
-
-    [Fact]
     public async Task An_answer_that_finds_no_way_back_is_told_apart()
     {
         await _b.CloseTunnelAsync(_a);
@@ -119,7 +93,7 @@ public sealed class ExchangeTests : IAsyncLifetime
         Assert.True(known.IsAnswered, known.ToString());
     }
 
-    private static Task<Exchange> AskAsync(string source, string target, PacketProtocol protocol, bool established, params WrittenNode[] nodes) =>
+    internal static Task<Exchange> AskAsync(string source, string target, PacketProtocol protocol, bool established, params WrittenNode[] nodes) =>
         AskAsync(source, target, protocol, established, null, nodes);
 
     private static async Task<Exchange> AskAsync(

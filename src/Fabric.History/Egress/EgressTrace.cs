@@ -2,28 +2,45 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
 
 namespace Fabric.History;
 
-/// <summary>What egress objects have to do with the end of a packet's way.</summary>
-internal static class EgressTrail
+/// <summary>Egress IPs in <c>trace</c>.</summary>
+internal sealed class EgressTrace : ITraceStep
 {
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end switch
+    {
+        JourneyEnd.Dropped dropped when Refusal(dropped.Node, dropped.Verdict, packet) is { } reason => dropped with { Reason = reason },
+        JourneyEnd.ToHost host when ToHost(host.Node, packet) is { } onward => host with { Onward = onward },
+        JourneyEnd.LeftFor left when ToPeer(left.Node, packet) is { } onward => left with { Onward = onward },
+        _ => end,
+    };
+
+    public Packet Reply(JourneyEnd end, Packet sent, Packet reply) => end switch
+    {
+        // The sender's MAC was only a mark for the host, which replies to the virtual router.
+        JourneyEnd.ToHost host when ToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
+        JourneyEnd.LeftFor when new Vni((uint)sent[OxmField.TunId]).IsOfEgress => reply.With(OxmField.TunId, Vni.OfEgressAnswers.Value),
+        _ => reply,
+    };
+
     /// <summary>The object by which a packet leaves the cluster that a node hands to its host; null: none.</summary>
-    public static string? ToHost(PastNode node, Packet packet)
+    private static string? ToHost(PastNode node, Packet packet)
     {
         var sender = (ulong)packet[OxmField.EthSrc];
         return (sender & ~(ulong)EgressNumber.Max) == VirtualMac.OfAllEgress.Bits ? Words(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>The same of a packet that a node sends to the one with the object's address.</summary>
-    public static string? ToPeer(PastNode node, Packet packet)
+    private static string? ToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];
         return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsOfEgress ? Words(node, (ushort)(key & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>Why a pod does not leave the cluster, if a flow of egress objects drops its packet; else null.</summary>
-    public static string? Refusal(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
+    private static string? Refusal(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
     {
         if (dropped.Flow is not { } flow || !Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != FlowKind.Egress)
             return null;

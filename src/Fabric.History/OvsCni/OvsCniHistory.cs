@@ -4,11 +4,15 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.History;
 
-/// <summary>A node's state against bridges that are not Fabric's: the ports of its pods there.</summary>
-public static class UserBridgeComparison
+/// <summary>Pods' ports on bridges that are not Fabric's, in <c>ports</c> and <c>verify</c>.</summary>
+internal sealed class OvsCniHistory : IPortDetails
 {
+    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => port.Request?.UserBridge is { } user
+        ? entry with { VirtualNetwork = null, UserBridge = new UserBridgeEntry(user.Bridge, user.Vlans, port.Ready?.UserOfPort) }
+        : entry;
+
     /// <param name="rows">The agent's own Open vSwitch. Ports of other databases are not compared.</param>
-    public static IEnumerable<Difference> Of(NodeState state, OpenVSwitchView rows) => state.Ports.Values
+    public IEnumerable<Difference> Compare(NodeState state, OpenVSwitchView rows) => state.Ports.Values
         .Where(p => p is { Stage: PortStage.Ready, Request.UserBridge.Database: "" }).SelectMany(p => Of(p.Request!, p.Request!.UserBridge!, rows));
 
     private static IEnumerable<Difference> Of(PortEvent.AttachmentRequested request, UserBridgePort wanted, OpenVSwitchView rows)

@@ -1,0 +1,14 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.Ovsdb.OpenVSwitch;
+
+namespace Fabric.History;
+
+/// <summary>A feature's part in <c>ports</c> and <c>verify</c>.</summary>
+internal interface IPortDetails
+{
+    PortEntry AddTo(PortEntry entry, PortState port, NodeState state);
+
+    /// <summary>How its ports in Open vSwitch's database differ from the state.</summary>
+    IEnumerable<Difference> Compare(NodeState state, OpenVSwitchView rows) => [];
+}

@@ -1,0 +1,24 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>A feature's part in <c>why</c>: the objects that its flows follow from.</summary>
+internal interface IFlowOwner
+{
+    /// <summary>The kind in the cookies of its flows.</summary>
+    FlowKind Kind { get; }
+
+    /// <summary>The owners that its flows can have in this state.</summary>
+    IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node);
+
+    /// <summary>An owner in words; null if it belongs to another feature.</summary>
+    string? Describe(PersistenceId owner);
+
+    /// <summary>The journal's streams with the events of one of its owners.</summary>
+    Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
+
+    /// <summary>The owners that no event names, so that the journal has no text for their cookies.</summary>
+    Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<PersistenceId>>([]);
+}

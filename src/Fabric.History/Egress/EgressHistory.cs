@@ -1,0 +1,45 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Egress IPs in <c>why</c>, <c>diff</c> and <c>ports</c>.</summary>
+internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
+{
+    public FlowKind Kind => FlowKind.Egress;
+
+    public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) =>
+        [EgressChanged.Stream(node), .. state.Egress.Ways.Values.Select(w => w.Owner)];
+
+    public string? Describe(PersistenceId owner) => owner.Kind switch
+    {
+        EgressWay.OwnerKind => $"EgressAddress {owner.Key}",
+        EgressChanged.StreamKind => "egress addresses",
+        _ => null,
+    };
+
+    // An EgressAddress has no stream of its own on a node: the node's stream records all of them.
+    public async Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
+        owner.Kind == EgressChanged.StreamKind ? [ClusterObserver.Id(owner)]
+        : await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{EgressChanged.StreamKind}/", cancellationToken);
+
+    public IEnumerable<StateItem> Items(NodeState state, NodeName node)
+    {
+        var told = ClusterObserver.Id(EgressChanged.Stream(node));
+        foreach (var way in state.Egress.Ways.Values)
+            yield return new StateItem("egress address", way.Name, way.Name, [("addresses", string.Join(',', way.Exits))], new ToldBy(told, way.Name));
+        foreach (var (key, pod) in state.Egress.Pods)
+        {
+            if (pod.Number is { } number && state.Egress.Ways.GetValueOrDefault(number) is { } way)
+                yield return new StateItem("egress of pod", key, key, [("leaves by", $"EgressAddress {way.Name}")], new ToldBy(told, key), pod.Pod);
+        }
+    }
+
+    public bool? IsAbout(IEvent e, string subject) => e is not EgressChanged change ? null
+        : change.Ways.Select(w => w.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.FreedPods).Contains(subject);
+
+    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) =>
+        port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.Of(pod)?.Number is { } number
+            ? entry with { Egress = state.Egress.Ways.GetValueOrDefault(number) }
+            : entry;
+}

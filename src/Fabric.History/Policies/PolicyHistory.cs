@@ -1,0 +1,56 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.Tracing;
+using Fabric.Policy;
+
+namespace Fabric.History;
+
+/// <summary>Network policies in <c>trace</c>, <c>why</c> and <c>diff</c>. All their flows follow from one stream.</summary>
+internal sealed class PolicyHistory : ITraceStep, IFlowOwner, IDiffSource
+{
+    public FlowKind Kind => FlowKind.Policy;
+
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) =>
+        end is JourneyEnd.Dropped dropped ? dropped with { Ruling = ends.Refusal(dropped.Node.State, dropped.Verdict.Table) } : end;
+
+    public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [PoliciesChanged.Stream(node)];
+
+    public string? Describe(PersistenceId owner) => owner.Kind == PoliciesChanged.StreamKind ? "policies" : null;
+
+    public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
+
+    public async Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        (await history.StreamsAsync(ObservedPolicies.Prefix, cancellationToken)).Select(s => PersistenceId.Parse(s.Key));
+
+    public IEnumerable<StateItem> Items(NodeState state, NodeName node)
+    {
+        var told = ClusterObserver.Id(PoliciesChanged.Stream(node));
+        foreach (var r in state.Policies.Rules.Values)
+        {
+            yield return new StateItem("rule", $"{r.Id}", r.ToString(),
+                [
+                    ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers)), ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])),
+                    ("order", $"{r.Order}"),
+                ], new ToldBy(told, $"{r.Id}"));
+        }
+        foreach (var p in state.Policies.Pods.Values)
+        {
+            yield return new StateItem("policies of pod", p.Key, p.Key,
+                [
+                    ("ingress", Standing(p, p.IsIngressIsolated)), ("egress", Standing(p, p.IsEgressIsolated)),
+                    ("rules", string.Join("; ", p.Rules.Select(r => state.Policies.Rules.GetValueOrDefault(r.Rule)?.ToString()).Distinct())),
+                ], new ToldBy(told, p.Key), new PodRef(p.Namespace, p.Name, ""));
+        }
+        foreach (var (name, members) in state.Policies.Sets)
+            yield return new StateItem("peers", name, name, [("addresses", string.Join(',', members))], new ToldBy(told, name));
+    }
+
+    /// <param name="subject">A rule's number, a pod, or a set of peers.</param>
+    public bool? IsAbout(IEvent e, string subject) => e is not PoliciesChanged change ? null
+        : change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Any(id => $"{id}" == subject)
+            || change.Pods.Select(p => p.Key).Concat(change.FreedPods).Contains(subject)
+            || change.Sets.Select(s => s.Set).Concat(change.RemovedSets).Contains(subject);
+
+    private static string Standing(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";
+}

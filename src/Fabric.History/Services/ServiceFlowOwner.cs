@@ -1,0 +1,20 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>The flows of Services follow from a stream that is in another journal and has the node's name.</summary>
+internal sealed class ServiceFlowOwner : IFlowOwner
+{
+    public FlowKind Kind => FlowKind.Service;
+
+    public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [ServiceEvents.Stream(node)];
+
+    public string? Describe(PersistenceId owner) => owner.Kind == ServiceEvents.StreamKind ? "Services" : null;
+
+    public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<PersistenceId>>([owner]);
+
+    public async Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        (await history.StreamsAsync($"{NodeLife.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.StreamKind, node.Key));
+}

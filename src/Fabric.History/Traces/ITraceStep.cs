@@ -1,0 +1,15 @@
+using Fabric.Ovs.Tracing;
+using Fabric.Policy;
+
+namespace Fabric.History;
+
+/// <summary>A feature's part in <c>trace</c>.</summary>
+internal interface ITraceStep
+{
+    /// <summary>Adds the feature's explanation to what became of a packet on one bridge.</summary>
+    /// <param name="packet">The packet as it left the bridge; as it arrived, if it was dropped.</param>
+    JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends);
+
+    /// <summary>Adjusts the reply to the packet that left the last bridge as <paramref name="sent"/>.</summary>
+    Packet Reply(JourneyEnd end, Packet sent, Packet reply) => reply;
+}

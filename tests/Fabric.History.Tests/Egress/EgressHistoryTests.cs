@@ -1,0 +1,55 @@
+using Fabric.Messages;
+
+namespace Fabric.History.Tests;
+
+public sealed class EgressHistoryTests
+{
+    [Fact]
+    public async Task Out_of_the_cluster_the_egress_object_is_named_with_its_address_and_who_has_that()
+    {
+        var clock = new WrittenClock();
+        await using var a = await WrittenNode.MakeAsync(1, clock);
+        await using var b = await WrittenNode.MakeAsync(2, clock);
+        await a.OpenTunnelAsync(b);
+        await b.OpenTunnelAsync(a);
+        await a.AttachAsync("default/web");
+        await a.AttachAsync("default/cache");
+        foreach (var node in new[] { a, b })
+            await node.ChangeEgressAsync(b.Name, "default/web");
+        Assert.Equal("handed to the host of node-b, where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
+            await OutAsync("default/web", a, b));
+        Assert.Equal("sent by node-a to node-b (172.30.0.2), where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
+            await OutAsync("default/web", a));
+        Assert.Equal("handed to the host of node-a, and answered", await OutAsync("default/cache", a, b));
+
+        await a.ChangeEgressAsync(null, "default/web");
+        Assert.Equal("dropped on node-a: no node has 192.0.2.77 of EgressAddress billing", await OutAsync("default/web", a, b));
+
+        // The flow that drops leads back to the object's change.
+        var exchange = await ExchangeTests.AskAsync("default/web", "198.51.100.1", PacketProtocol.Tcp, false, a);
+        var flow = Assert.IsType<JourneyEnd.Dropped>(exchange.Packet!.End).Verdict.Flow!;
+        await using var history = await NodeHistory.OpenAsync(a.Path, default);
+        var why = await new Causes(history).OfFlowAsync(flow.ToString(), flow.Cookie, a.State, default);
+        Assert.Equal("EgressAddress billing", why.Words);
+        Assert.Contains(why.Chain.Links, l => l.Entity == EgressChanged.Stream(a.Name) && l.SequenceNr == 2);
+
+        async Task<string> OutAsync(string pod, params WrittenNode[] nodes) =>
+            (await ExchangeTests.AskAsync(pod, "198.51.100.1", PacketProtocol.Tcp, false, nodes)).ToString();
+    }
+
+    [Fact]
+    public async Task A_diff_names_the_egress_address_and_the_event_that_assigned_it()
+    {
+        await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
+        await node.AttachAsync("default/web");
+        Assert.True(EventBound.TryParse($"#{node.State.Ordering}", default, out var before));
+        await node.ChangeEgressAsync(node.Name, "default/web");
+
+        await using var history = await NodeHistory.OpenAsync(node.Path, default);
+        var diff = await NodeDifference.BetweenAsync(history, before, null, new DiffScope(null, null, false), default);
+
+        var group = Assert.Single(diff.Groups, g => g.Changes.Any(c => c.Kind == "egress address"));
+        Assert.Contains(group.Changes, c => c is { Kind: "egress of pod", Name: "default/web" });
+        Assert.Contains("EgressAddress billing changed", group.Cause!.Text, StringComparison.Ordinal);
+    }
+}
