@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Sockets;
 
 namespace Fabric.Kernel;
@@ -11,11 +10,12 @@ namespace Fabric.Kernel;
 [Trait("Tier", "all")]
 public sealed class KubeProxyComparisonTests(KernelLab lab)
 {
-    /// <summary>With two endpoints, so many connections miss one of them once in 500,000 times.</summary>
-    private const int Connections = 20;
-
     private const int Fragmented = 3000, Attempts = 3, AtOnce = 7;
 
+    private const string LoadBalancerIp = "LoadBalancer IP";
+
+    /// <param name="endpoints">Pods, or with <c>-host</c> servers on a node's own network.</param>
+    /// <param name="admitted">The one client that <c>loadBalancerSourceRanges</c> admits.</param>
     [SkippableTheory]
     [InlineData("local", "Cluster")]
     [InlineData("remote", "Cluster")]
@@ -24,9 +24,17 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
     [InlineData("local remote", "Local")]
     [InlineData("remote", "Local")]
     [InlineData("", "Local")]
-    public Task Clients_get_the_same_endpoints_source_addresses_and_refusals(string endpoints, string policy) => lab.RunAsync(async () =>
+    [InlineData("local-host remote-host", "Cluster")]
+    [InlineData("local-host", "Local")]
+    [InlineData("local remote", "Cluster", true)]
+    [InlineData("remote", "Cluster", false, "pod")]
+    [InlineData("remote", "Cluster", false, "node")]
+    [InlineData("remote", "Cluster", false, "outside")]
+    public Task Clients_get_the_same_endpoints_shares_source_addresses_and_refusals(
+        string endpoints, string policy, bool affinity = false, string? admitted = null) => lab.RunAsync(async () =>
     {
-        var (fabric, reference) = (await ProbesAsync(ServiceProxy.Fabric, endpoints, policy), await ProbesAsync(ServiceProxy.KubeProxy, endpoints, policy));
+        var row = new Row(endpoints, policy, affinity, admitted);
+        var (fabric, reference) = (await ProbesAsync(ServiceProxy.Fabric, row), await ProbesAsync(ServiceProxy.KubeProxy, row));
 
         // A busy machine may lose a packet, so what differs is sent again.
         var open = fabric.Zip(reference).ToList();
@@ -38,7 +46,7 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
             {
                 foreach (var (pair, results) in await Task.WhenAll(batch.Select(async p => (p, await Task.WhenAll(p.First.SendAsync(), p.Second.SendAsync())))))
                 {
-                    if (results[0] == WithDifferences(pair.First, results[1], endpoints, policy))
+                    if (results[0] == WithDifferences(pair.First, results[1], row))
                         open.Remove(pair);
                     else
                         differences.Add($"{pair.First}: Fabric '{results[0]}', kube-proxy '{results[1]}'");
@@ -50,73 +58,59 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
     });
 
     /// <summary>What Fabric is to do where kube-proxy has this result.</summary>
-    private static string WithDifferences(Probe probe, string result, string endpoints, string policy) => probe switch
+    private static string WithDifferences(ServiceProbe probe, string result, Row row) => probe switch
     {
         // A rule in the node's output chain makes sending fail, whether it drops or rejects.
         { Client: "node", Protocol: Protocol.Udp } when result == nameof(SocketError.AccessDenied) =>
-            (probe.Target, endpoints, policy) is ("ClusterIP", "remote", "Local") ? nameof(SocketError.TimedOut) : nameof(SocketError.ConnectionRefused),
-        // kube-proxy masquerades node ports under the policy Cluster. Fabric does so only where the answer would take another way.
-        { Client: "pod", Target: "node port" } => result.Replace("sees gateway", "sees client", StringComparison.Ordinal),
-        { Client: "outside" } when policy == "Cluster" => result.Replace("local sees gateway", "local sees client", StringComparison.Ordinal),
+            (probe.Target, row) is ("ClusterIP", { Endpoints: "remote", Policy: "Local" }) or (LoadBalancerIp, { Admitted: not (null or "node") })
+                ? nameof(SocketError.TimedOut) : nameof(SocketError.ConnectionRefused),
+        // The answer of a server on the node's own network has to pass the bridge, if the request did.
+        { Client: not "pod" } when row.Endpoints.StartsWith("local-host", StringComparison.Ordinal) && (row.Policy == "Cluster" || probe.Target == "ClusterIP")
+            => result.Replace("local sees client", "local sees bridge", StringComparison.Ordinal),
+        // kube-proxy masquerades these addresses under the policy Cluster. Fabric does so only where the answer would take another way.
+        { Client: "pod", Target: "node port" or LoadBalancerIp } => result.Replace("sees gateway", "sees client", StringComparison.Ordinal),
+        { Client: "outside" } when row.Policy == "Cluster" => result.Replace("local sees gateway", "local sees client", StringComparison.Ordinal),
         _ => result,
     };
 
-    private async Task<List<Probe>> ProbesAsync(ServiceProxy proxy, string endpoints, string policy)
+    private async Task<List<ServiceProbe>> ProbesAsync(ServiceProxy proxy, Row row)
     {
         var node = lab.NodeOf(proxy);
-        Pod[] pods = [.. endpoints.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(place => lab.ServerOn(place == "local" ? node : lab.PeerOf(node)))];
-        var service = await Service.CreateAsync(lab, pods, "NodePort", $"externalTrafficPolicy: {policy}, internalTrafficPolicy: {policy},");
+        var pod = lab.ClientOn(node);
+        (string Name, LabNamespace At, Func<bool, string> Ip)[] clients =
+            [("pod", pod.Namespace, pod.Ip), ("node", node.Namespace, node.Ip), ("outside", lab.Outside, Addresses.Outside)];
+        ServiceBackend[] backends = [.. row.Endpoints.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(place => Backend(node, place))];
+        var ranges = clients.Where(c => c.Name == row.Admitted).Select(c => $"loadBalancerSourceRanges: [{c.Ip(false)}/32, '{c.Ip(true)}/128'],");
+        var service = await Service.CreateRoutedAsync(lab, node, backends, $"externalTrafficPolicy: {row.Policy}, internalTrafficPolicy: {row.Policy}, "
+            + $"sessionAffinity: {(row.Affinity ? "ClientIP" : "None")}, {ranges.SingleOrDefault()}");
         // Without this, two timeouts would agree before either proxy knows the Service. It is served after the one above.
         var later = await Service.CreateAsync(lab, [lab.ServerOn(node)]);
-        var pod = lab.ClientOn(node);
         foreach (var v6 in (bool[])[false, true])
             await Expect.AnswerAsync(KernelLab.ServerName(node), pod.Namespace, later.ClusterIp(v6), Service.Port, Protocol.Tcp);
 
         return
         [
             .. from v6 in (bool[])[false, true]
-            from client in new[]
+            from client in clients
+            from target in new (string Name, string Address, int Port)[]
             {
-                ("pod", pod.Namespace, pod.Ip(v6)), ("node", node.Namespace, node.Ip(v6)), ("outside", lab.Outside, Addresses.Outside(v6)),
+                ("ClusterIP", service.ClusterIp(v6), Service.Port), ("unknown port", service.ClusterIp(v6), 99),
+                ("node port", node.Ip(v6), service.NodePort), (LoadBalancerIp, service.RoutedIp(v6), Service.Port),
             }
-            from target in new[]
+            where client.Name != "outside" || target.Name is "node port" or LoadBalancerIp
+            from packet in new (Protocol Protocol, int Bytes)[] { (Protocol.Tcp, 1), (Protocol.Udp, 1), (Protocol.Udp, Fragmented) }
+            select new ServiceProbe(node, client.Name, client.At, client.Ip(v6), target.Name, target.Address, target.Port, packet.Protocol, packet.Bytes)
             {
-                ("ClusterIP", service.ClusterIp(v6), Service.Port), ("unknown port", service.ClusterIp(v6), 99), ("node port", node.Ip(v6), service.NodePort),
-            }
-            where client.Item1 != "outside" || target.Item1 == "node port"
-            from packet in new[] { (Protocol.Tcp, 1), (Protocol.Udp, 1), (Protocol.Udp, Fragmented) }
-            select new Probe(node, client.Item1, client.Item2, client.Item3, target.Item1, target.Item2, target.Item3, packet.Item1, packet.Item2)
-            {
-                Times = pods.Length > 1 && target.Item1 != "unknown port" ? Connections : 1,
+                Times = backends.Length > 1 && target.Name != "unknown port" ? ServiceProbe.Many : 1, HasAffinity = row.Affinity,
             },
         ];
     }
 
-    private sealed record Probe(
-        EndToEndNode Node, string Client, LabNamespace From, string ClientAddress, string Target, string Address, int Port, Protocol Protocol, int Bytes)
+    private ServiceBackend Backend(EndToEndNode node, string place)
     {
-        public required int Times { get; init; }
-
-        /// <summary>The distinct outcomes, in words that name no node: <c>local sees client, remote sees gateway</c>; or the first error.</summary>
-        public async Task<string> SendAsync()
-        {
-            var outcomes = new SortedSet<string>(StringComparer.Ordinal);
-            for (var i = 0; i < Times; i++)
-            {
-                var answer = await Sockets.AskAsync(From, Protocol, Address, Port, Expect.PacketTimeout, Bytes);
-                if (answer.TrimEnd().Split(' ') is not [var server, var source])
-                    return answer;
-                outcomes.Add($"{(server == KernelLab.ServerName(Node) ? "local" : "remote")} sees {Role(source)}");
-            }
-            return string.Join(", ", outcomes);
-        }
-
-        public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Protocol}, {Bytes} bytes, from {Client} to {Target} {Address}");
-
-        private string Role(string source)
-        {
-            var block = source.Contains(':', StringComparison.Ordinal) ? $"fd00:10:244:{Node.Lab.Index}::" : $"10.244.{Node.Lab.Index}.";
-            return source == ClientAddress ? "client" : source == block + "1" ? "gateway" : source == block + "2" ? "node" : source;
-        }
+        var at = place.StartsWith("local", StringComparison.Ordinal) ? node : lab.PeerOf(node);
+        return place.EndsWith("-host", StringComparison.Ordinal) ? ServiceBackend.OnHost(at) : ServiceBackend.Of(lab.ServerOn(at));
     }
+
+    private sealed record Row(string Endpoints, string Policy, bool Affinity, string? Admitted);
 }
