@@ -23,8 +23,9 @@ internal static unsafe class AgentCall
                 return call.Fail(CniErrorCode.InvalidEnvironment,
                     "CNI_NETNS '" + call.NetNs + "' can't be opened: " + Libc.Describe(Libc.Error));
         }
-        var request = new CniRequestFrame(
-            call.Command, call.ContainerId, call.NetNs, call.IfName, call.Args, call.Path, netNs, HostFiles.Include(call.Stdin)).Encode();
+        var stdin = call.Stdin;
+        stdin = HostFiles.Include(stdin);
+        var request = new CniRequestFrame(call.Command, call.ContainerId, call.NetNs, call.IfName, call.Args, call.Path, netNs, stdin).Encode();
         if (request.IsEmpty)
             return call.Fail(CniErrorCode.InvalidEnvironment, "CNI_ARGS and CNI_PATH are together longer than 64 KiB");
 

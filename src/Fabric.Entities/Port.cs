@@ -55,17 +55,15 @@ public sealed class Port : IEntity<PortState>
         /// <summary>The pod's interface has this MAC now. The flows let the pod's packets pass only with the MAC that is recorded.</summary>
         public sealed record LearnMac(int Attempt, MacAddress Mac) : Command;
 
-        /// <summary>An IPAM plugin that needs the interface first has given addresses.</summary>
-        public sealed record Lease(int Attempt, LateLease Given) : Command;
-
-        /// <summary>These are the port's parts in mirrors now.</summary>
-        public sealed record Mirror(int Attempt, ImmutableArray<MirrorUse> Uses) : Command;
+        /// <summary>A feature's change to a ready attachment.</summary>
+        public abstract record Amend(int Attempt) : Command
+        {
+            /// <returns>Null if nothing changes.</returns>
+            public abstract PortEvent.AttachmentChanged? EventFor(PortState ready);
+        }
 
         /// <summary>Chains ask this of the pod's interface now.</summary>
         public sealed record UseInChains(int Attempt, ChainUse Use) : Command;
-
-        /// <summary>The node's state has lost on which bridge the port is.</summary>
-        public sealed record TellPlace : Command;
 
         public sealed record PlumbFailed(int Attempt, string Stage, RejectionCode Code, string Message) : Command;
 
@@ -121,20 +119,13 @@ public sealed class Port : IEntity<PortState>
         Command.LearnMac learn => state.Stage == PortStage.Ready && learn.Attempt == state.Attempt && learn.Mac != state.Request!.Mac
             ? Decision.AcceptAndReply(new Reply.Attached(state), new PortEvent.MacChanged(learn.Mac) { Ready = state.Ready })
             : Decision.AcceptAndReply(new Reply.Attached(state)),
-        Command.Lease lease when state.Stage == PortStage.Ready && lease.Attempt == state.Attempt =>
-            Learn(state, new PortEvent.AddressesLeased(lease.Given) { Ready = state.Ready }),
-        Command.Mirror mirror when state is { Stage: PortStage.Ready, Request.UserBridge: not null } && mirror.Attempt == state.Attempt =>
-            (state.Request.UserBridge.Mirrors ?? []).SequenceEqual(mirror.Uses)
-                ? Decision.AcceptAndReply(new Reply.Attached(state))
-                : Learn(state, new PortEvent.PlaceChanged(state.Request.UserBridge with { Mirrors = mirror.Uses }) { Ready = state.Ready }),
+        Command.Amend amend when state.Stage == PortStage.Ready && amend.Attempt == state.Attempt =>
+            amend.EventFor(state) is { } change ? Learn(state, change) : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.UseInChains use when state.Stage == PortStage.Ready && use.Attempt == state.Attempt =>
             (state.Request!.Chains ?? ChainUse.None) == use.Use
                 ? Decision.AcceptAndReply(new Reply.Attached(state))
                 : Learn(state, new PortEvent.ChainsChanged(use.Use) { Ready = state.Ready }),
-        Command.TellPlace => state is { Stage: PortStage.Ready, Request.UserBridge: { } place }
-            ? Decision.Accept(new PortEvent.PlaceChanged(place) { Ready = state.Ready })
-            : Decision.Nothing,
-        Command.Lease or Command.Mirror or Command.UseInChains => Decision.Reject(RejectionCode.DetachedMeanwhile, "it was detached meanwhile"),
+        Command.Amend or Command.UseInChains => Decision.Reject(RejectionCode.DetachedMeanwhile, "it was detached meanwhile"),
         Command.PlumbFailed failed => IsAttaching(state) && failed.Attempt == state.Attempt
             ? Fail(state, failed.Stage, failed.Code, failed.Message)
             : Decision.Nothing,

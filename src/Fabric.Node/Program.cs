@@ -67,7 +67,7 @@ root.SetAction(async (parsed, cancellationToken) =>
     return agent.ExitCode;
 });
 root.Subcommands.Add(FindRuntimeCommand.Create());
-root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
+root.Subcommands.Add(UninstallCommand.Create(AgentFeatures.Cleanups, TimeProvider.System));
 // The command line's own signal handling would end the process after two seconds, while the agent still tells the cluster that it stops.
 return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
 

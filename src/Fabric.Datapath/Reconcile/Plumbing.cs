@@ -105,6 +105,12 @@ public sealed class Plumbing(NodeFold fold, Sandboxes sandboxes, PodLinkTurns li
     private void Tell(DriverRequest request, ICommand command) => host.Tell(request.From, command, request.Correlation, request.Causation);
 }
 
+/// <summary>Carries out the driver calls for one kind of port.</summary>
+public interface IPortDriver : IDriver
+{
+    bool Serves(IDriverCall call);
+}
+
 /// <summary>A pod's link that is on no bridge yet.</summary>
 public sealed record NewLink(PortState Port, PodLinkRequest Request, PodLinkMade Made, Sandbox Sandbox);
 

@@ -8,9 +8,11 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>Lives on the event loop. Every call may come twice, and may find its work half done after a crash.</remarks>
 public sealed class PortPlumber(
     IKernel kernel, Plumbing plumbing, PodLinkTurns links, Reconciler reconciler, GatewayKeeper gateway, Sandboxes sandboxes, IEntityHost host,
-    TimeProvider time, IPlumberObserver observer) : IDriver
+    TimeProvider time, IPlumberObserver observer) : IPortDriver
 {
     private readonly MacFollower _macs = new(kernel, host, time, observer);
+
+    public bool Serves(IDriverCall call) => call is DriverCall.Plumb or DriverCall.Unplumb or DriverCall.WarmNeighbour;
 
     public void Start(DriverRequest request) => _ = request.Call switch
     {

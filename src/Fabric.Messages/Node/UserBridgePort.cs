@@ -31,6 +31,9 @@ public sealed record UserBridgePort(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MirrorUse>? Mirrors = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualFunction? Function = null)
 {
+    /// <summary>The <c>type</c> of the CNI configurations that ask for such ports.</summary>
+    public const string PluginType = "ovs";
+
     /// <summary>
     /// What <see cref="PortEvent.AttachmentRequested.Virtual"/> has for these ports. It is the name of no virtual network, so a release that does not
     /// know user bridges takes the port for one of a network that the node has left, and makes no flows for it.

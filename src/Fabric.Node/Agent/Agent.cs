@@ -11,6 +11,7 @@ using Fabric.Messages;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
+using Fabric.Node.CniSpec;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 using Fabric.Node.Remoting;
@@ -79,17 +80,17 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         var node = await ParametersAsync(directory, api, VtepsOf(fold.State), cancellationToken);
         await using var services = Services(loop, directory, api, journal, fold, node);
         var core = services.GetRequiredService<NodeCore>();
-        IAgentPart[] parts = [.. services.GetServices<IAgentPart>()];
-        foreach (var part in parts)
-            await part.LoadAsync(cancellationToken);
+        await core.LoadAsync(cancellationToken);
         var (underlay, remoting) = (services.GetRequiredService<UnderlayWatch>(), services.GetService<AgentRemoting>());
         // Leaving the other agents takes seconds. Pods are served meanwhile: all else ends after it.
         using var term = remoting is null ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken) : new CancellationTokenSource();
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, term.Token);
         await using var endpoints = await AgentEndpoints.OpenAsync(services, term.Token);
         using var socket = ListenForCni();
-        var listener = new CniListener(socket, call => loop.RunAsync(call), core.Cni.HandleAsync, NewCorrelation, time, core.Reports)
+        var (cni, reports) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentReports>());
+        var listener = new CniListener(socket, call => loop.RunAsync(call), cni.HandleAsync, NewCorrelation, time, reports)
         {
+            Readers = services.GetServices<ConfigurationReader>(),
             Pods = services.GetService<IPodCallObserver>(),
         };
         var recovered = new TaskCompletionSource();
@@ -97,8 +98,6 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         [
             core.RunAsync(replaced, recovered.SetResult, term.Token),
             AfterAsync(recovered.Task, WatchUnderlayAsync, term.Token),
-            .. parts.Select(part => part.BeginsAtOnce ? part.RunAsync(term.Token)
-                : AfterAsync(recovered.Task, () => part.RunAsync(term.Token), term.Token)),
             .. remoting is null ? Array.Empty<Task>() : [MeetOthersAsync(remoting)],
             Task.Run(() => listener.RunAsync(term.Token), CancellationToken.None),
         ];
@@ -114,8 +113,8 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
 
         async Task WatchUnderlayAsync()
         {
-            await underlay.RunAsync(() => VtepsOf(core.Fold.State), term.Token);
-            core.PodCidrs.ComesBack = true;
+            await underlay.RunAsync(() => VtepsOf(fold.State), term.Token);
+            services.GetRequiredService<PodCidrKeeper>().ComesBack = true;
             if (remoting is null || !node.Vteps.All(Underlay.IsOwn))
                 return;
             // Only the MTU has changed, and the others are still reached.
@@ -147,7 +146,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         }
         finally
         {
-            await core.StopAsync(failure?.Message ?? underlay.Change ?? "asked to");
+            await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? underlay.Change ?? "asked to");
             log.Info("stopped; bridge, ports and flows stay as they are");
         }
     }

@@ -26,7 +26,8 @@ internal sealed class AgentEndpoints : IAsyncDisposable
     {
         var (options, time) = (services.GetRequiredService<NodeOptions>(), services.GetRequiredService<TimeProvider>());
         var (loop, journal) = (services.GetRequiredService<EventLoop>(), services.GetRequiredService<SqliteNodeJournal>());
-        var (core, reader) = (services.GetRequiredService<NodeCore>(), services.GetRequiredService<NodeReader>());
+        var (reports, reader) = (services.GetRequiredService<AgentReports>(), services.GetRequiredService<NodeReader>());
+        var (readiness, maintenance) = (services.GetRequiredService<AgentReadiness>(), services.GetRequiredService<JournalMaintenance>());
         var endpoints = new AgentEndpoints();
         try
         {
@@ -36,23 +37,23 @@ internal sealed class AgentEndpoints : IAsyncDisposable
                 new StateRoutes(reader, journal),
                 new JournalRoutes(reader, journal, new Verifier(reader.JournalPath, options.OvsDb, options.OvsRunDir, time), time),
                 new OperationRoutes(loop, reader, services.GetRequiredService<ClusterLink>().Operations,
-                    new JournalCompaction(options.JournalRetention, core.CompactAsync), time),
+                    new JournalCompaction(options.JournalRetention, maintenance.CompactAsync), time),
                 .. services.GetServices<IAdminRoutes>(),
             ];
-            var admin = new AdminServer(routes, reader, core.Reports, services.GetService<AgentRemoting>());
+            var admin = new AdminServer(routes, reader, reports, services.GetService<AgentRemoting>());
             endpoints.Questions = admin.Questions;
             endpoints._open.Add(admin);
             await Named("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
             if (options.MetricsAddress is { } metricsAddress)
             {
                 var server = new MetricsServer(reader, journal, services.GetRequiredService<NodeMetrics>(),
-                    [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, core.Reports);
+                    [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, reports);
                 endpoints._open.Add(server);
                 await Named("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
             }
             if (options.HealthAddress is { } healthAddress)
             {
-                var health = new HealthServer(loop, new LoopPulse(loop, time), () => core.Readiness.HasRecovered, core.Readiness.Now, time);
+                var health = new HealthServer(loop, new LoopPulse(loop, time), () => readiness.HasRecovered, readiness.Now, time);
                 endpoints._open.Add(health);
                 await Named("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
             }

@@ -1,5 +1,6 @@
 using Fabric.Messages;
 using Fabric.Node.Addresses;
+using Fabric.Node.Base;
 using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Compatibility.Linen;
 using Fabric.Node.Compatibility.Ovn4nfv;
@@ -22,17 +23,16 @@ internal static class AgentFeatures
     /// <summary>Registers all features that the options ask for, in the order in which they begin.</summary>
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddMachine().AddControlPlane().AddHostWatch().AddLinen().AddCluster();
+        services.AddMachine().AddControlPlane().AddHostWatch().AddLinen().AddVSwitch().AddCluster();
+        services.AddOvsCni(options);
         if (options.MetricsAddress is not null)
             services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)
             services.AddRemoting();
-        services.AddAddresses((s, changed) => s.GetRequiredService<NodeCore>().HostNetworkChanged += changed);
+        services.AddAddresses((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         var hasKubernetes = options.Kubernetes is not null;
         if (hasKubernetes)
             services.AddKubernetes().AddOvn4nfv().AddEgress();
-        if (hasKubernetes && options.BridgeResources is { } resources)
-            services.AddBridgeMarking(resources);
         if (hasKubernetes && options.HasVSwitchPeers)
             services.AddVSwitchPeers();
         if (hasKubernetes && options.FollowsPolicies)
@@ -53,4 +53,10 @@ internal static class AgentFeatures
             services.AddInstallation(wanted);
         return services;
     }
+
+    /// <summary>What features remove when Fabric is uninstalled.</summary>
+    public static IEnumerable<FeatureCleanup> Cleanups(RawOptions options) =>
+    [
+        OvsCniFeature.Cleanup(options),
+    ];
 }

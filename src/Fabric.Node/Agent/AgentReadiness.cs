@@ -50,8 +50,8 @@ public sealed class AgentReadiness(
         return PoolFault(state) ?? Readiness.Ready;
     }
 
-    /// <summary>The same for pods on bridges that are not Fabric's. They need no pod CIDR and no overlay.</summary>
-    public Readiness OnUserBridges() => Fault() ?? Unwritable() ?? Readiness.Ready;
+    /// <inheritdoc cref="BasicReadiness"/>
+    public Readiness Basic() => Fault() ?? Unwritable() ?? Readiness.Ready;
 
     /// <summary>Why the node takes no pods at all, or null.</summary>
     private Readiness? Fault() => !HasRecovered ? Unwritable() ?? NotAvailable("the agent is starting")

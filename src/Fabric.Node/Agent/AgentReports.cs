@@ -11,7 +11,7 @@ namespace Fabric.Node.Agent;
 
 /// <summary>Passes on what the agent's parts report: to the log, to the metrics and to the journal's health.</summary>
 /// <param name="metrics">Null: nothing is counted.</param>
-public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetrics? metrics)
+public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetrics? metrics = null)
     : IHostObserver, IReconcileObserver, IPlumberObserver, ICniObserver, IAdminObserver
 {
     private volatile bool _hasServed;

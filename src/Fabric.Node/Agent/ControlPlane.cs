@@ -4,13 +4,14 @@ using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
+using Fabric.Messages;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 using Fabric.Node.Compatibility.Linen;
-using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
 using Fabric.Node.Options;
@@ -38,10 +39,11 @@ internal static class ControlPlane
             };
         })
         .AddSingleton<ISwitch>(s => s.GetRequiredService<OvsSwitch>())
-        .AddSingleton<IUserBridges>(s =>
+        .AddSingleton(s =>
         {
-            var options = s.GetRequiredService<NodeOptions>();
-            return new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>());
+            var underlay = s.Make<UnderlayWatch>();
+            s.GetRequiredService<HostNetworkWatch>().Changed += underlay.Wake;
+            return underlay;
         })
         // A store call may block on another process's transaction; the control plane must not.
         .AddKeyedSingleton(StoreLoop, (s, _) =>
@@ -50,31 +52,92 @@ internal static class ControlPlane
             return new EventLoop(StoreLoop, e => log.Error("unexpected failure in the cluster store", e));
         })
         .AddSingleton(AccessCluster)
-        .AddSingleton<UnderlayWatch>();
-
-    /// <summary>The node's entities, what they keep in step, and the answers to CNI calls.</summary>
-    public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
-        .AddSingleton(s =>
-        {
-            var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
-            var core = s.Make<NodeCore>(directory.Incarnation, (Func<bool>)(() => directory.IsBootConfirmed(node.BootId)));
-            core.OvsCalls.Cache = new OvsCache(OvsCache.Folder, s.GetRequiredService<AgentLog>());
-            core.HostNetworkChanged += s.GetRequiredService<UnderlayWatch>().Wake;
-            return core;
-        })
-        .AddSingleton(s => s.GetRequiredService<NodeCore>().Host)
-        .AddSingleton<IEntityHost>(s => s.GetRequiredService<NodeCore>().Host)
-        .AddSingleton(s => s.GetRequiredService<NodeCore>().Reconciler)
-        .AddSingleton(s => s.GetRequiredService<NodeCore>().Gateway)
-        .AddSingleton(s => s.GetRequiredService<NodeCore>().Networks)
-        .AddSingleton(s => s.GetRequiredService<NodeCore>().Cni)
-        // What is asked anew each time: the node's state, whether ADD can be served, what the CNI service goes by, and chance.
-        .AddSingleton<Func<Entities.NodeState>>(s => () => s.GetRequiredService<NodeFold>().State)
-        .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<NodeCore>().Readiness.Now)
-        .AddSingleton<Func<CniSettings>>(s => s.GetRequiredService<NodeCore>().Settings)
+        .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
         .AddSingleton<NodeView>()
         .AddSingleton(s => s.Make<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
+
+    /// <summary>The node's entities, their reconcilers, and the answers to CNI calls.</summary>
+    /// <remarks>
+    /// It uses nothing of the real machine. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
+    /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="AgentLog"/>.
+    /// </remarks>
+    public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
+        .AddEntities().AddReconcilers().AddCni()
+        .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<Rebuild>()
+        .AddSingleton<PortRecordReader>(s =>
+            token => s.GetRequiredService<ISwitch>().ReadPortRecordsAsync(s.GetRequiredService<NodeOptions>().Bridge.Value, token))
+        .AddSingleton<StoreContact>().AddSingleton<ClusterStanding>().AddSingleton<PodCidrKeeper>().AddSingleton<AgentReadiness>()
+        // Values that change while the agent runs.
+        .AddSingleton<Func<NodeState>>(s => () => s.GetRequiredService<NodeFold>().State)
+        .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<AgentReadiness>().Now)
+        .AddSingleton<BasicReadiness>(s => s.GetRequiredService<AgentReadiness>().Basic);
+
+    private static IServiceCollection AddEntities(this IServiceCollection services) => services
+        .AddSingleton<JournalHealth>().AddSingleton<AgentReports>()
+        .AddSingleton(s =>
+        {
+            var (node, fold) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>());
+            var options = new HostOptions
+            {
+                Writer = node.Options.NodeName.Value, Incarnation = s.GetRequiredService<AgentIdentity>().Incarnation, SnapshotEvery = node.SnapshotEvery,
+                Level = () => fold.Journal.Level,
+            };
+            var host = new EntityHost(options, NodeEvents.Catalog, fold.Clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentReports>());
+            host.Register(new Port(), fold.Journal);
+            host.Register(new AddressPool(), fold.Journal);
+            host.Register(new Bridge(), fold.Journal);
+            host.Register(new Tunnel(), fold.Journal);
+            host.Register(new NodeNetworks(), fold.Journal);
+            host.Register(new FlowRecorder(), fold.Journal);
+            host.Register(new NodeLife(), fold.Journal);
+            host.Register(new ClusterObserver(), fold.Journal);
+            return host;
+        })
+        .AddSingleton<IEntityHost>(s => s.GetRequiredService<EntityHost>())
+        .AddSingleton(s =>
+        {
+            var (journal, health, metrics) = (s.Make<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
+            s.GetRequiredService<NodeFold>().Changed += health.Written;
+            s.GetRequiredService<AgentReports>().ClockWasSet += by => journal.Record(new NodeEvent.ClockStepped(by));
+            // The record stream keeps trying, and its first success shows that the disk answers again.
+            health.Failed += reason => journal.Record(new NodeEvent.JournalUnwritable(reason));
+            health.Failed += _ => metrics?.JournalIsWritable(false);
+            health.Recovered += () => metrics?.JournalIsWritable(true);
+            return journal;
+        });
+
+    private static IServiceCollection AddReconcilers(this IServiceCollection services) => services
+        .AddSingleton(s =>
+        {
+            var options = s.GetRequiredService<NodeOptions>();
+            return new FlowPlan { NodePortCidrs = options.NodePortCidrs, NotMasqueraded = options.NoMasqueradeCidrs };
+        })
+        .AddSingleton(s =>
+        {
+            var options = s.GetRequiredService<NodeOptions>();
+            return new Reconciler(s.GetRequiredService<ISwitch>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<FlowPlan>(),
+                s.GetRequiredService<IEntityHost>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentReports>())
+            {
+                RepairsDrift = options.RepairsDrift,
+                AuditInterval = options.AuditInterval,
+                WatchesPaths = options.UsesBfd,
+                LogsDrops = options.LoggedDrops != LoggedDrops.Off,
+            };
+        })
+        .AddSingleton(s =>
+        {
+            var options = s.GetRequiredService<NodeOptions>();
+            return new GatewayKeeper(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
+                options.NoMasqueradeCidrs, options.ServiceCidrs, options.NodePortCidrs, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
+            {
+                MinConntrackEntries = options.MinConntrackEntries,
+            };
+        })
+        .AddSingleton(s => s.Make<NetworkKeeper>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
+        .AddSingleton<LinkKeeper>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
+        .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
+        .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 
     /// <summary>What pods' connections depend on beside Fabric.</summary>
     public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddFacts<HostWatch>();
@@ -82,8 +145,20 @@ internal static class ControlPlane
     /// <summary>This node's part in the cluster.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services
         .AddSingleton<ClusterFeatures>()
-        .AddPart(s => s.GetRequiredService<NodeCore>().LinkTo(s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<ClusterFeatures>(),
-            s.GetService<IKubernetesPart>(), s.GetService<SingletonPlacement>(), s.GetService<HeardAgents>()))
+        .AddPart(s =>
+        {
+            var (access, readiness) = (s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<AgentReadiness>());
+            return new ClusterLink(access, s.GetRequiredService<NodeParameters>(), s.Make<NodeInCluster>(), s.GetRequiredService<AgentIdentity>().Incarnation,
+                s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesPart>(), () =>
+                {
+                    readiness.NeedsConfirmation = false;
+                    access.ConfirmBoot();
+                }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
+            {
+                Placement = s.GetService<SingletonPlacement>(),
+                Heard = s.GetService<HeardAgents>(),
+            };
+        })
         .AddSingletonController((s, term) => new VirtualNetworkController(term,
             s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] kinds ? new AllNetworkObjects([.. kinds.Select(follow => follow())]) : null));
 

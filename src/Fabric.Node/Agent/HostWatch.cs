@@ -11,17 +11,18 @@ using Fabric.Node.Policies;
 namespace Fabric.Node.Agent;
 
 /// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses, its connection tracker, and the servers in its pods.</summary>
-internal sealed class HostWatch(NodeCore core, OvsSwitch ovs, NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
+internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows, Reconciler reconciler, HostNetworkWatch hostNetwork, OvsSwitch ovs,
+    NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
 {
-    private readonly NodeAddressKeeper _addresses = new(LocalAddresses.Read, core.Fold, core.Host, time, log);
-    private readonly ServerKeeper _servers = new(core.Fold, core.Flows, core.Reconciler, ovs.CountFlowsAsync, ServerKeeper.Read, time);
-    private readonly TrackerWatch _tracker = new(() => core.Fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
+    private readonly NodeAddressKeeper _addresses = new(LocalAddresses.Read, fold, host, time, log);
+    private readonly ServerKeeper _servers = new(fold, flows, reconciler, ovs.CountFlowsAsync, ServerKeeper.Read, time);
+    private readonly TrackerWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
 
     public NodeFacts AddTo(NodeFacts facts) => facts with { Tracker = _tracker.Load };
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        core.HostNetworkChanged += _addresses.Wake;
+        hostNetwork.Changed += _addresses.Wake;
         try
         {
             using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -30,7 +31,7 @@ internal sealed class HostWatch(NodeCore core, OvsSwitch ovs, NodeOptions option
         }
         finally
         {
-            core.HostNetworkChanged -= _addresses.Wake;
+            hostNetwork.Changed -= _addresses.Wake;
         }
     }
 }

@@ -4,7 +4,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Base;
 using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
@@ -14,7 +14,7 @@ namespace Fabric.Node.Agent;
 /// Running pods keep running. Their addresses, port numbers and ports are taken into the new journal before the reconciler's first pass, which would
 /// otherwise remove what it does not know. Lives on the event loop.
 /// </remarks>
-public sealed class Rebuild(ISwitch ovs, IUserBridges userBridges, IKernel kernel, IEntityHost host, NodeParameters node, TimeProvider time, AgentLog log)
+public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, IEntityHost host, NodeParameters node, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
 
@@ -53,8 +53,9 @@ public sealed class Rebuild(ISwitch ovs, IUserBridges userBridges, IKernel kerne
         {
             try
             {
-                var texts = await ovs.ReadPortRecordsAsync(node.Options.Bridge.Value, cancellationToken);
-                texts = texts.AddRange(await userBridges.ReadPortRecordsAsync("", cancellationToken));
+                var texts = new List<string>();
+                foreach (var read in readers)
+                    texts.AddRange(await read(cancellationToken));
                 return [.. texts.Select(PortRecord.TryDecode).OfType<PortRecord>()];
             }
             catch (SwitchException e) when (e.IsTransient)

@@ -8,6 +8,9 @@ public interface IAgentPart
     /// <summary>Whether it begins at once. The others wait until the node has recovered, and what the state says of kernel and Open vSwitch is true.</summary>
     bool BeginsAtOnce => false;
 
+    /// <summary>Whether the journal has what the part follows. After a lost journal, flows stay unchanged until all parts have synced.</summary>
+    bool HasSynced => true;
+
     /// <summary>Reads what the node's state needs of it, before anything compares that with kernel and Open vSwitch.</summary>
     Task LoadAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

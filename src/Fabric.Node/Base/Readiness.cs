@@ -12,3 +12,6 @@ public sealed record Readiness(int Code, string Reason, bool IsFull = false)
 
     public bool IsReady => Code == 0;
 }
+
+/// <summary>The readiness for pods that need neither a pod CIDR nor Fabric's bridge.</summary>
+public delegate Readiness BasicReadiness();

@@ -22,6 +22,9 @@ public sealed class CniListener(
     /// <summary>Receives the outcomes of pods' calls; null where nobody needs them.</summary>
     public IPodCallObserver? Pods { get; init; }
 
+    /// <summary>The readers for other plugins' configurations.</summary>
+    public IEnumerable<ConfigurationReader> Readers { get; init; } = [];
+
     private readonly SemaphoreSlim _slots = new(MostInFlight, MostInFlight);
 
     /// <summary>Accepts until cancelled; then the socket is closed, and calls under way end with their connections.</summary>
@@ -97,7 +100,7 @@ public sealed class CniListener(
     {
         var started = time.GetTimestamp();
         var correlation = newCorrelation();
-        var parse = CniRequest.Parse(call.Frame, correlation);
+        var parse = CniRequest.Parse(call.Frame, correlation, Readers);
         var request = (parse as CniParse.Parsed)?.Request;
         var reply = parse is CniParse.Failed failed
             ? CniReply.Failed(failed.Error, failed.CniVersion)

@@ -48,15 +48,11 @@ public sealed class DetachWithoutJournal(
         log.Warn($"{attachment} was detached without the journal; its address stays held until the journal can be written");
     }
 
-    /// <summary>
-    /// Called when the journal can be written again. Pending detachments are journalled at once, because until then the journal says that the removed
-    /// ports exist.
-    /// </summary>
-    public void JournalAnswers() => _isWritable.Set();
-
     /// <summary>Journals pending detachments as soon as the disk allows it, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // Catch up at once: until then the journal says that the removed ports exist.
+        journal.Recovered += _isWritable.Set;
         while (true)
         {
             await _isWritable.WaitAsync(CatchUpInterval, time, cancellationToken);

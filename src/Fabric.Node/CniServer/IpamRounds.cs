@@ -15,6 +15,19 @@ public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
     public async Task<IpamOutcome> ForwardAsync(CancellationToken cancellationToken) =>
         await RunAsync(DelegatedIpam.Run(request, ++_rounds), cancellationToken);
 
+    /// <summary>Forwards an ADD. If a DEL came while the plugin ran, the addresses are returned to it at once.</summary>
+    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    public async Task<(IpamResult? Result, CniError? Error)> LeaseAsync(PendingAdds.Turn turn, CancellationToken cancellationToken)
+    {
+        var outcome = await ForwardAsync(cancellationToken);
+        if (outcome is not IpamOutcome.Leased leased)
+            return (null, ((IpamOutcome.Failed)outcome).Error);
+        if (!turn.IsDetached)
+            return (leased.Result, null);
+        await UndoAsync(cancellationToken);
+        return (null, CniErrors.TryAgainLater($"{request.Attachment} was detached while being attached", request.Correlation));
+    }
+
     /// <summary>Forwards a call that gives no addresses; null for success.</summary>
     /// <exception cref="CniPeerException">The binary has gone away.</exception>
     public async Task<CniError?> ForwardPlainAsync(CancellationToken cancellationToken) =>

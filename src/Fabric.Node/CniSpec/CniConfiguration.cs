@@ -34,14 +34,8 @@ public sealed record CniConfiguration(
     bool NamesNetwork = false,
     AnnotationUse Annotations = AnnotationUse.None)
 {
-    /// <summary>Set for a configuration of ovs-cni, which asks for a port on a bridge that is not Fabric's.</summary>
-    public OvsNetwork? Ovs { get; init; }
-
-    /// <summary>Whether the IPAM plugin works on the pod's interface, so it runs after ADD has made that and before DEL removes it.</summary>
-    public bool LeasesLate => this is { Ovs: not null, Ipam.Type: "dhcp" };
-
-    /// <summary>Set for a configuration of one of ovs-cni's mirror plugins.</summary>
-    public OvsMirrors? Mirrors { get; init; }
+    /// <summary>What another plugin's <see cref="ConfigurationReader"/> has read from that plugin's own keys; null if Fabric's plugin serves the call.</summary>
+    public object? Extension { get; init; }
 
     /// <summary>Whether the IPAM plugin's gateway gets the default route where the plugin's answer has none: k-vswitch's <c>isDefaultGateway</c>.</summary>
     public bool IsDefaultGateway { get; init; }

@@ -57,10 +57,6 @@ public static class CniErrors
         value is null ? $"{key} is missing: it must be {rule}" : $"{key} = {Short(value)} is invalid: it must be {rule}",
         correlation);
 
-    /// <summary>7: a port can't get a part in a mirror. ovs-cni says it in these words, and its users' scripts look for them.</summary>
-    public static CniError MirrorRefused(Guid port, string mirror, string reason, CorrelationId correlation) =>
-        Make(CniErrorCode.InvalidConfiguration, $"cannot attach port {port} to mirror {mirror}{reason}", correlation);
-
     /// <summary>11: a condition that passes by itself.</summary>
     public static CniError TryAgainLater(string condition, CorrelationId correlation) =>
         Make(CniErrorCode.TryAgainLater, condition + "; try again later", correlation);
@@ -145,7 +141,7 @@ public static class CniErrors
     public static CniError Unclassified(string cause, CorrelationId correlation) =>
         Make(CniErrorCode.Unclassified, $"unexpected failure of the fabric agent: {cause}; please report it", correlation);
 
-    private static CniError Make(CniErrorCode code, string message, CorrelationId correlation, string more = "") =>
+    internal static CniError Make(CniErrorCode code, string message, CorrelationId correlation, string more = "") =>
         new(code, message, more.Length == 0 ? $"correlation {correlation}" : $"correlation {correlation}; {more}");
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

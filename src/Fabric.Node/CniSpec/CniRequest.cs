@@ -32,10 +32,11 @@ public sealed record CniRequest(
     public ImmutableArray<WantedRoute> Routes { get; init; } = [];
 
     /// <summary>Judges a call: environment (4), decoding (6), version (1), configuration (7), in this order.</summary>
-    public static CniParse Parse(CniRequestFrame frame, CorrelationId correlation)
+    /// <param name="readers">For other plugins' configurations; a type that none of them serves is read as Fabric's own.</param>
+    public static CniParse Parse(CniRequestFrame frame, CorrelationId correlation, params IEnumerable<ConfigurationReader> readers)
     {
         ArgumentNullException.ThrowIfNull(frame);
-        return new CniRequestParser(frame, correlation).Parse();
+        return new CniRequestParser(frame, correlation, readers).Parse();
     }
 }
 

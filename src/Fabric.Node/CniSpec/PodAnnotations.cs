@@ -18,6 +18,11 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     /// </summary>
     public const string Interface = "eth0";
 
+    /// <summary>
+    /// The type in network attachment definitions of ovn4nfv. Where another plugin provides eth0, Multus calls this one to make all other interfaces.
+    /// </summary>
+    public const string SecondaryType = "ovn4nfvk8s-cni";
+
     public static PodAnnotations None { get; } = new(null, null, null);
 
     /// <summary>The annotations could not be read.</summary>

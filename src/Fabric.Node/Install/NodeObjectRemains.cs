@@ -1,14 +1,12 @@
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Base;
 using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Install;
 
 /// <summary>What agents have written on a machine's Node object.</summary>
-/// <param name="marked">How the agent has published bridges there; null if it has not.</param>
-internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, BridgeResources? marked, TimeProvider time) : IDisposable
+internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IEnumerable<FeatureCleanup> features, TimeProvider time) : IDisposable
 {
     // Kept between attempts, so that each one tries the next of the API server's endpoints.
     private KubernetesApi? _api;
@@ -23,8 +21,8 @@ internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, Br
         {
             if (await NodeObjectKeeper.RemoveAsync(api, node, cancellationToken))
                 report($"condition NetworkUnavailable of Node {node} removed");
-            if (marked is not null)
-                await BridgeMarker.RemoveAllAsync(api, node, marked, cancellationToken);
+            foreach (var feature in features)
+                await feature.CleanNodeAsync(api, node, cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {

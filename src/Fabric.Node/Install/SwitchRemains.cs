@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Base;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Install;
 
@@ -18,9 +16,6 @@ internal sealed class SwitchRemains : IAsyncDisposable
 
     private readonly OpenVSwitchDatabase _database;
     private readonly TimeProvider _time;
-
-    /// <summary>By which ovs-cni could delete the ports. What of them can't be deleted does no harm.</summary>
-    private readonly OvsCache _notes = new(OvsCache.Folder, new AgentLog(NullLogger.Instance));
 
     private SwitchRemains(OpenVSwitchDatabase database, TimeProvider time) => (_database, _time) = (database, time);
 
@@ -50,7 +45,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
 
     /// <summary>Removes the bridges with their ports and flows, and pods' ports from the bridges of others.</summary>
     /// <exception cref="IOException">Open vSwitch refuses, or does not carry it out.</exception>
-    public async Task RemoveAsync(Action<string> report, CancellationToken cancellationToken)
+    public async Task RemoveAsync(IEnumerable<FeatureCleanup> features, Action<string> report, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(Patience, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
@@ -81,7 +76,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
                 await _database.CommitAsync(OpenVSwitchTransactions.RemovePort(bridge.Name, port.Uuid), either.Token);
                 report($"port {port.Name} removed from bridge {bridge.Name}");
                 if (AttachmentId.TryParse(port.ExternalIds.GetValueOrDefault(ExternalIds.Attachment), CultureInfo.InvariantCulture, out var attachment))
-                    await _notes.DeleteAsync(attachment);
+                    await Task.WhenAll(features.Select(feature => feature.PortRemovedAsync(attachment)));
             }
             catch (OvsdbException e)
             {

@@ -12,7 +12,7 @@ using Fabric.Node.Services;
 namespace Fabric.Node.Install;
 
 /// <summary><c>fabric-node uninstall</c></summary>
-public static class UninstallCommand
+internal static class UninstallCommand
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
@@ -20,7 +20,7 @@ public static class UninstallCommand
         ["state-dir", "cni-socket", "admin-socket", "ovs-db", "sysctl-dir", "kubernetes", "node-name", "bridge-marker", "bridge-marker-prefix"];
 
     /// <summary>Defines the command.</summary>
-    public static Command Create(TimeProvider time)
+    public static Command Create(Func<RawOptions, IEnumerable<FeatureCleanup>> cleanups, TimeProvider time)
     {
         var shared = s_shared.ToDictionary(name => name, Like);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
@@ -49,14 +49,15 @@ public static class UninstallCommand
         {
             var errors = new List<string>();
             var raw = RawOptions.Read(parsed, shared, parsed.GetValue(config), errors, refusesUnknown: false);
-            using var remains = RemainsOf(raw, errors, time);
+            FeatureCleanup[] features = [.. cleanups(raw)];
+            using var remains = RemainsOf(raw, features, errors, time);
             if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
                 errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
             errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
             if (errors.Count > 0)
                 return 2;
             Uninstallation To(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
-                raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), time, report)
+                raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {
                 CleanNodeObjectAsync = remains is null ? null : remains.RemoveAsync,
             };
@@ -130,7 +131,7 @@ public static class UninstallCommand
         _ => new KubernetesPlace(Kubeconfig: text),
     };
 
-    private static NodeObjectRemains? RemainsOf(RawOptions raw, List<string> errors, TimeProvider time)
+    private static NodeObjectRemains? RemainsOf(RawOptions raw, FeatureCleanup[] features, List<string> errors, TimeProvider time)
     {
         if (PlaceOf(raw.Text("kubernetes")!) is not { } place)
             return null;
@@ -140,10 +141,9 @@ public static class UninstallCommand
             errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
             return null;
         }
-        var resources = raw.Text("bridge-marker") == "on" ? new BridgeResources(raw.Text("bridge-marker-prefix")!) : null;
         // Without kube-proxy, the API server's ClusterIP goes with the bridge. The journal is removed last.
         var servers = new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time);
-        return new NodeObjectRemains(servers.Behind(place), new NodeName(name), resources, time);
+        return new NodeObjectRemains(servers.Behind(place), new NodeName(name), features, time);
     }
 
     private static Option<string?> Like(string name)

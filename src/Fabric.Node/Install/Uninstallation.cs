@@ -5,7 +5,7 @@ using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.State;
-using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Base;
 
 namespace Fabric.Node.Install;
 
@@ -18,13 +18,10 @@ namespace Fabric.Node.Install;
 /// <param name="ovsDb">unix: and the absolute path of Open vSwitch's database socket.</param>
 /// <param name="report">Receives one sentence for each thing: what became of it.</param>
 public sealed class Uninstallation(
-    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, TimeProvider time, Action<string> report)
+    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<FeatureCleanup> features, TimeProvider time, Action<string> report)
 {
     /// <summary>A file that every state directory has, and no other directory.</summary>
     private const string Mark = "node-uid";
-
-    /// <summary>Where ovs-cni keeps its notes. The kubelet makes it for the agent's DaemonSet, whether or not ovs-cni was ever there.</summary>
-    private static readonly string[] OvsCniFolders = [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!];
 
     private const int MostNames = 20;
 
@@ -57,7 +54,7 @@ public sealed class Uninstallation(
         // First the configuration: a runtime that finds it starts pods.
         await TryAsync(() => _isAllGone &= new InstalledFiles(stateDir).Remove(report, HostPaths.Read(stateDir)));
         if (ovs is not null)
-            await TryAsync(() => ovs.RemoveAsync(report, cancellationToken));
+            await TryAsync(() => ovs.RemoveAsync(features, report, cancellationToken));
         if (_isAllGone && kernel.HasGateway)
         {
             _isAllGone = false;
@@ -66,7 +63,7 @@ public sealed class Uninstallation(
         await TryAsync(() => kernel.Remove(report));
         await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).SetBack(sysctl, report));
         await TryAsync(RemoveSockets);
-        await TryAsync(() => RemoveIfEmpty(OvsCniFolders));
+        await TryAsync(() => RemoveIfEmpty(features.SelectMany(feature => feature.Folders)));
         if (CleanNodeObjectAsync is { } clean)
             await TryAsync(() => clean(report, cancellationToken));
         if (_isAllGone)

@@ -7,7 +7,6 @@ using Fabric.Kubernetes;
 using Fabric.Node.Addresses;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,13 +20,13 @@ internal static class KubernetesFeature
         .AddPart(s =>
         {
             var link = s.Make<KubernetesLink>();
-            s.GetRequiredService<CniService>().Annotations = link.Annotations;
             s.GetRequiredService<UnderlayWatch>().Named = () => link.NamedAddresses;
             return link;
         })
         .AddSingleton<IKubernetesPart>(s => s.GetRequiredService<KubernetesLink>())
         .AddSingleton<Func<INetworkObjects>>(s => () =>
             new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>().Warn))
+        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Annotations)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Calls)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Own)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Pods)

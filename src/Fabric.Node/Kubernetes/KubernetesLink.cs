@@ -42,7 +42,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     public bool BeginsAtOnce => true;
 
     /// <summary>Where ADD finds what pods' annotations ask for.</summary>
-    public IPodAnnotations Annotations => _annotations;
+    public IAddStep Annotations => _annotations;
 
     /// <summary>This node's Node object.</summary>
     public OwnNode Own => _own;

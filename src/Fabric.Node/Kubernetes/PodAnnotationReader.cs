@@ -13,7 +13,7 @@ namespace Fabric.Node.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="ignored">Receives each pod that was attached otherwise than its annotations ask for.</param>
 public sealed class PodAnnotationReader(
-    IKubernetesApi api, IKnownPods pods, Action<PodRef, string> ignored, TimeProvider time, AgentLog log) : IPodAnnotations
+    IKubernetesApi api, IKnownPods pods, Action<PodRef, string> ignored, TimeProvider time, AgentLog log) : IAddStep
 {
     /// <summary>How long an ADD waits for the annotations of a pod that the watch does not know.</summary>
     public static TimeSpan AskWithin { get; } = TimeSpan.FromSeconds(1);
@@ -27,11 +27,28 @@ public sealed class PodAnnotationReader(
     /// <summary>Begins to listen to the watch.</summary>
     public void Start() => pods.Changed += Heard;
 
+    public async ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) =>
+        request.Args.Pod is { } pod
+            && (request.Attachment!.Value.IfName.Value == PodAnnotations.Interface || request.Configuration.Type == PodAnnotations.SecondaryType)
+        ? request with { Annotations = await ReadAsync(pod, cancellationToken) }
+        : request;
+
+    public void Attached(CniRequest request)
+    {
+        if (request.Configuration.Annotations == AnnotationUse.Unread)
+            AttachedUnread(request.Args.Pod!, request.Configuration);
+    }
+
+    /// <summary>
+    /// The annotations of exactly this pod, or <see cref="PodAnnotations.Unread"/>. A known pod is answered at once, any other within about a second.
+    /// A pod that is gone has none.
+    /// </summary>
     public ValueTask<PodAnnotations> ReadAsync(PodRef pod, CancellationToken cancellationToken) =>
         pods.Find(pod.Namespace, pod.Name) is { } known && known.IsFor(pod)
             ? new ValueTask<PodAnnotations>(known.Annotations)
             : new ValueTask<PodAnnotations>(AskAsync(pod, cancellationToken));
 
+    /// <summary>Called when a pod was attached without its annotations, because they could not be read.</summary>
     public void AttachedUnread(PodRef pod, CniConfiguration configuration)
     {
         _unread.Remove((pod.Namespace, pod.Name));

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Policies;
 
@@ -34,7 +33,7 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
         }
     }
 
-    private static NetworkName? Of(JsonElement plugin, string? name) => TextOf(plugin, "type") == OvsNetwork.Type
+    private static NetworkName? Of(JsonElement plugin, string? name) => TextOf(plugin, "type") == UserBridgePort.PluginType
         ? NetworkName.TryParse(name, null, out var bridged) ? UserBridgePort.PolicyNetwork(bridged) : null
         : NetworkName.TryParse(TextOf(plugin, "network"), null, out var network) ? network : null;
 

@@ -31,10 +31,10 @@ internal static class PoliciesFeature
                 IsSingleton = () => cluster.IsSingleton,
                 Applied = metrics is null ? null : took => PolicyMetrics.ChangeSeconds(metrics).Observe(took.TotalSeconds),
             };
-            s.GetRequiredService<CniService>().PodPolicies = policies;
             reconciler.Reconciled += () => policies.Reconciled(reconciler.ReconciledOrdering);
             return policies;
         })
+        .AddSingleton<IAddStep, PolicyAddStep>()
         .AddFacts<PolicyFollower>()
         .AddPolicyStatus();
 

@@ -16,6 +16,13 @@ public sealed partial class PolicyFollower
         ? new FollowedPolicies([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
         : null;
 
+    public bool HasSynced => _fold.State.Policies.AreRead;
+
+    /// <summary>
+    /// Completes once the journal has the pod's policies, so that they apply from its first packet on. A known pod that no policy selects is answered at
+    /// once. If it can't be known within about two seconds what selects the pod, it is isolated until that is known.
+    /// </summary>
+    /// <returns>Why the pod can't be attached now; or null.</returns>
     public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
     {
         _own.Look(_fold.State);

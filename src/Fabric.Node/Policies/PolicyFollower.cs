@@ -6,7 +6,6 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Base;
-using Fabric.Node.CniServer;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
@@ -22,7 +21,7 @@ namespace Fabric.Node.Policies;
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
-public sealed partial class PolicyFollower : IPodPolicies, IAgentPart, IFactSource
+public sealed partial class PolicyFollower : IAgentPart, IFactSource
 {
     /// <summary>The reason of the Event on a pod that is closed because nobody can say what selects it.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Fabric as a delegate of Multus: the networks of a pod's annotation, for configurations of the types fabric-cni and ovs.</summary>
+/// <summary>Fabric as a delegate of Multus: the networks of a pod's annotation, for configurations of the type fabric-cni.</summary>
 public sealed class MultusTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
 {
     private const string Capabilities =
@@ -103,29 +103,5 @@ public sealed class MultusTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab
         (await list.CheckAsync()).MustSucceed();
         (await list.DelAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(lab.First, pod);
-    });
-
-    [SkippableTheory]
-    [InlineData("""{"cniVersion": "0.3.1", "type": "ovs", "bridge": "br1", "vlan": 100, IPAM}""")]
-    [InlineData("""{"cniVersion": "1.0.0", "name": "storage", "plugins": [{"type": "ovs", "bridge": "br1", "vlan": 100, IPAM}]}""")]
-    public Task A_definition_of_type_ovs_attaches_two_interfaces_to_the_users_bridge(string config) => lab.TestAsync(async () =>
-    {
-        Skip.If(!File.Exists("/usr/lib/cni/host-local"), "the reference plugin host-local is not installed");
-        var leases = Path.Combine(Path.GetDirectoryName(lab.First.LogFile)!, "leases");
-        config = config.Replace("IPAM", $$""" "ipam": {"type": "host-local", "subnet": "192.0.2.0/24", "dataDir": "{{leases}}"} """, StringComparison.Ordinal);
-        using var pod = await lab.First.AddPodAsync();
-        using var neighbour = await lab.First.AddPodAsync();
-        var delegates = new[] { (pod, "net1"), (pod, "net2"), (neighbour, "net1") }
-            .Select(d => new MultusDelegate(d.Item1, "storage", config, d.Item2)).ToArray();
-        var results = new List<CniRun>();
-        foreach (var attached in delegates)
-            results.Add((await attached.AddAsync()).MustSucceed());
-
-        Assert.All(results, r => Assert.Equal("100", lab.PortOf(r.Json["interfaces"]![0]!["name"]!.GetValue<string>(), "tag")));
-        await LabWait.UntilAsync(() => Task.FromResult(neighbour.Pings(results[0].Address)), "the pods reach each other on the bridge");
-        foreach (var attached in delegates)
-            (await attached.DelAsync()).MustSucceed();
-        await Leaks.MustBeExactlyAsync(lab.First, pod, neighbour);
-        Assert.Empty(Directory.GetFiles(Path.Combine(leases, "storage"), "192.0.2.*"));
     });
 }

@@ -39,29 +39,6 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void A_port_on_a_user_s_bridge_needs_neither_pool_nor_number_and_learns_of_leases_and_mirrors()
-    {
-        var place = new UserBridgePort("", "br1", false, "access", 100, [], null, "", null, "", 3000);
-        _port.When(new Command.Attach(s_wanted with { Pools = [], Virtual = UserBridgePort.Elsewhere, UserBridge = place }));
-        Assert.Equal(PortStage.Plumbing, _port.State.Stage);
-        Assert.Contains(new Effect.Drive(new DriverCall.JoinBridge(s_attachment, 1)), _port.Effects);
-        Assert.DoesNotContain(_port.Effects, e => e is Effect.Ask);
-        _port.When(Plumbed(1));
-
-        _port.When(new Command.Lease(1, new LateLease([AddressPrefix.Parse("192.0.2.7/24")], [], new DelegatedAnswer([null], CniDns.Empty))));
-        var mirror = new MirrorUse("m", Ingress: true, Egress: false, Output: false);
-        Assert.Single(_port.Events(new Command.Mirror(1, [mirror])));
-        Assert.Empty(_port.Events(new Command.Mirror(1, [mirror])));
-
-        Assert.Equal(["192.0.2.7/24"], _port.State.Addresses.Select(a => a.ToString()));
-        Assert.Equal([mirror], _port.State.Request!.UserBridge!.Mirrors!.Value.AsEnumerable());
-        Assert.Equal(PortStage.Ready, _port.State.Stage);
-        _port.When(new Command.Detach(s_attachment, "DEL"));
-        Assert.Contains(new Effect.Drive(new DriverCall.LeaveBridge(s_attachment, 2)), _port.Effects);
-        Assert.IsType<Decision.Rejected>(_port.When(new Command.Mirror(1, [])));
-    }
-
-    [Fact]
     public void A_mac_that_the_pod_got_later_replaces_the_one_that_it_was_made_with()
     {
         var mac = MacAddress.Parse("02:00:00:00:00:09");

@@ -1,21 +1,20 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.CniServer;
-using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.Kubernetes;
 
-/// <summary>Events and node resources on a real API server, as kubectl then shows them.</summary>
+/// <summary>Events on a real API server, as kubectl then shows them.</summary>
 public sealed class RealKubernetesTests
 {
     [SkippableFact]
-    public async Task A_real_server_takes_events_and_resources_and_kubectl_shows_them()
+    public Task A_real_server_takes_events_and_kubectl_shows_them() => OnRealServerAsync(TellAsync);
+
+    internal static async Task OnRealServerAsync(Func<LabKubernetes, IKubernetesApi, Task> test)
     {
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing ?? "");
         using var server = LabKubernetes.Start();
@@ -23,19 +22,16 @@ public sealed class RealKubernetesTests
             new KubernetesPlace(Kubeconfig: server.AdminKubeconfig), TimeProvider.System, () => 0.5);
         var escaped = new ConcurrentQueue<Exception>();
         await using (var loop = new EventLoop("kubernetes", escaped.Enqueue))
-            await loop.RunAsync(() => TellAndMarkAsync(server, client));
+            await loop.RunAsync(() => test(server, client));
         Assert.Empty(escaped);
     }
 
-    private static async Task TellAndMarkAsync(LabKubernetes server, IKubernetesApi client)
+    private static async Task TellAsync(LabKubernetes server, IKubernetesApi client)
     {
         var log = new ObservedApi(TimeProvider.System).Log;
-        var seen = await client.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta("node-a")), default);
-        ImmutableSortedSet<string> bridges = ["br-fabric", "br1"];
-        var marker = new BridgeMarker(client, new NodeName("node-a"), new BridgeResources(), () => seen, () => bridges, TimeProvider.System, log);
         var events = new PodEvents(client, new NodeName("node-a"), TimeProvider.System, log, null);
         using var ending = new CancellationTokenSource();
-        var work = Task.WhenAll(marker.RunAsync(ending.Token), events.RunAsync(ending.Token));
+        var work = events.RunAsync(ending.Token);
         events.Answered(new PodCall(true, new PodRef("default", "a-1", "uid-1"), "c1", 109, "no such address", new CorrelationId("c0ffee")));
         await UntilAsync(server, ["get", "events", "-n", "default"],
             "no such address; kubectl fabric --node node-a events --correlation c0ffee tells more (node node-a)");
@@ -44,18 +40,12 @@ public sealed class RealKubernetesTests
         var laterWork = later.RunAsync(ending.Token);
         later.Answered(new PodCall(true, new PodRef("default", "a-1", "uid-1"), "c2", 109, "still none", new CorrelationId("c0ffef")));
         await UntilAsync(server, ["get", "events", "-n", "default", "-o", "jsonpath={.items[*].count} {.items[*].message}"], "2 still none");
-        string[] capacity = ["get", "node", "node-a", "-o", "jsonpath={.status.capacity}"];
-        await UntilAsync(server, capacity, """{"ovs-cni.network.kubevirt.io/br-fabric":"1k","ovs-cni.network.kubevirt.io/br1":"1k"}""");
-        seen = await client.GetAsync(NodeObject.Resource, null, "node-a", default);
-        bridges = ["br-fabric"];
-        marker.Wake();
-        await UntilAsync(server, capacity, """{"ovs-cni.network.kubevirt.io/br-fabric":"1k"}""");
         ending.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => work);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => laterWork);
     }
 
-    private static async Task UntilAsync(LabKubernetes server, string[] arguments, string expected)
+    internal static async Task UntilAsync(LabKubernetes server, string[] arguments, string expected)
     {
         var shown = "";
         try

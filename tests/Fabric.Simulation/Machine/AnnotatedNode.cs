@@ -8,15 +8,19 @@ using Fabric.Node.CniSpec;
 namespace Fabric.Simulation;
 
 /// <summary>What the API would say of every pod.</summary>
-internal sealed class FakeAnnotations : IPodAnnotations
+internal sealed class FakeAnnotations : IAddStep
 {
     public PodAnnotations Answer { get; set; } = PodAnnotations.None;
 
     public List<PodRef> Unread { get; } = [];
 
-    public ValueTask<PodAnnotations> ReadAsync(PodRef pod, CancellationToken cancellationToken) => new(Answer);
+    public ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) => new(request with { Annotations = Answer });
 
-    public void AttachedUnread(PodRef pod, CniConfiguration configuration) => Unread.Add(pod);
+    public void Attached(CniRequest request)
+    {
+        if (request.Configuration.Annotations == AnnotationUse.Unread)
+            Unread.Add(request.Args.Pod!);
+    }
 }
 
 /// <summary>The production node, with calls for pods that have annotations.</summary>
@@ -27,7 +31,7 @@ internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine)
     private readonly Dictionary<string, KernelState.PodNamespace> _namespaces = [];
     private int _calls;
 
-    public FakeAnnotations Annotations { get; } = new();
+    public FakeAnnotations Annotations => machine.Annotations;
 
     public string Message { get; private set; } = "";
 
@@ -35,7 +39,6 @@ internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine)
     {
         while (machine.Agent.Core is null)
             await Task.Delay(TimeSpan.FromMilliseconds(10), run.Loop.Time);
-        machine.Agent.Core.Cni.Annotations = Annotations;
     }
 
     /// <returns>The first address and the MAC, or the error's code.</returns>

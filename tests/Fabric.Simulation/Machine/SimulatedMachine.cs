@@ -27,7 +27,6 @@ internal sealed class SimulatedMachine
         Uid = $"uid-{spec.Name}-1";
         Kernel = new KernelState(run);
         Switch = new SwitchState(run, Kernel);
-        UserBridges = new UserBridgeState(Kernel);
         Ledger = NewLedger();
         PlantForeigners();
         spec.Network.Add(this);
@@ -57,7 +56,10 @@ internal sealed class SimulatedMachine
 
     public SwitchState Switch { get; }
 
-    public UserBridgeState UserBridges { get; }
+    public UserBridgeState UserBridges => field ??= new UserBridgeState(Kernel);
+
+    /// <summary>What the Kubernetes API says of every pod.</summary>
+    public FakeAnnotations Annotations { get; } = new();
 
     public JournalLedger Ledger { get; private set; }
 
@@ -164,7 +166,7 @@ internal sealed class SimulatedMachine
         {
             try
             {
-                await core.CompactAsync(new Retention(TimeSpan.Zero, 0), CancellationToken.None);
+                await core.Journal.CompactAsync(new Retention(TimeSpan.Zero, 0), CancellationToken.None);
             }
             catch (JournalException e)
             {

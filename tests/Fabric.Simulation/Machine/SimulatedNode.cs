@@ -2,13 +2,17 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Fabric.Node.Addresses;
 using Fabric.Node.Agent;
+using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 using Fabric.Node.CniSpec;
+using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -38,7 +42,6 @@ internal sealed class SimulatedNode : ICniExecutor
         Addresses = new SimulatedFloatingAddresses(run, Process, machine);
         Probe = new SimulatedProbe(run, Process, machine);
         Switch = new SimulatedSwitch(run, Process, machine);
-        UserBridges = new SimulatedUserBridges(run, Process, machine);
         Heard = new HeardAgents(Process.Time);
         _ = Process.Run(LiveAsync);
     }
@@ -55,8 +58,6 @@ internal sealed class SimulatedNode : ICniExecutor
 
     public SimulatedSwitch Switch { get; }
 
-    public SimulatedUserBridges UserBridges { get; }
-
     /// <summary>What the cluster of agents says here, true or not; nothing at first, as after each start.</summary>
     public SingletonPlacement Placement { get; } = new();
 
@@ -67,7 +68,7 @@ internal sealed class SimulatedNode : ICniExecutor
     public bool IsAlone { get; set; }
 
     /// <summary>Set once the CNI socket listens.</summary>
-    public NodeCore? Core { get; private set; }
+    public RunningCore? Core { get; private set; }
 
     /// <summary>Set with <see cref="Core"/> where there is a cluster.</summary>
     public ClusterLink? Cluster { get; private set; }
@@ -108,17 +109,14 @@ internal sealed class SimulatedNode : ICniExecutor
     {
         try
         {
-            var node = Parameters();
-            var log = new AgentLog(new TraceLogger(Process, _machine.Excuses));
             var fold = await NodeCore.ReadAsync(Journal, Process.Time, _stopping.Token);
-            using var core = new NodeCore(node, _incarnation, fold, Kernel, Switch, UserBridges, Process.Time, log,
-                _machine.Spec.Store is null ? null : () => _machine.IsBootConfirmed);
-            Core = core;
-            if (_machine.Spec.Store is { } store)
-                await TakePartAsync(core, node, log, store);
-            else
-                await core.RunAsync(null, () => _ = Process.Run(() => AdoptAsync(core)), _stopping.Token);
-            await core.StopAsync("asked to");
+            using var services = Compose(fold).BuildServiceProvider();
+            var core = services.GetRequiredService<NodeCore>();
+            await core.LoadAsync(_stopping.Token);
+            Core = new RunningCore(services);
+            (Cluster, _places) = (services.GetService<ClusterLink>(), services.GetService<ClusterPlaces>());
+            await core.RunAsync(null, () => _ = Process.Run(() => RecoveredAsync(services)), _stopping.Token);
+            await Core.Journal.RecordStopAsync("asked to");
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
@@ -133,38 +131,29 @@ internal sealed class SimulatedNode : ICniExecutor
         _machine.Ended(this);
     }
 
-    // As the agent does it, around the same two.
-    private async Task TakePartAsync(NodeCore core, NodeParameters node, AgentLog log, Func<SimulatedProcess, IClusterStore> store)
+    /// <summary>The agent's own registrations, on the simulated machine.</summary>
+    private IServiceCollection Compose(NodeFold fold)
     {
-        var kubernetes = _machine.Spec.Kubernetes;
-        var registered = new ServiceCollection().AddSingleton(core).AddSingleton(core.Fold).AddSingleton(node.Options).AddSingleton(log)
-            .AddSingleton<TimeProvider>(Process.Time).AddSingleton<ISwitch>(Switch).AddSingleton<IMachineProbe>(Probe)
-            .AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(Placement).AddSingleton(Heard)
+        var node = Parameters();
+        var services = new ServiceCollection().AddSingleton(node).AddSingleton(node.Options).AddSingleton(fold)
+            .AddSingleton(new AgentIdentity(node.Options.NodeName, node.NodeUid, _incarnation, node.Version, Process.Time.GetUtcNow()))
+            .AddSingleton<TimeProvider>(Process.Time).AddSingleton(new AgentLog(new TraceLogger(Process, _machine.Excuses)))
+            .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch).AddSingleton<IAddStep>(_machine.Annotations)
+            .AddControlPlane();
+        services.AddOvsCniPlugins().AddSingleton<IUserBridges>(new SimulatedUserBridges(_run, Process, _machine));
+        if (_machine.Spec.Store is not { } store)
+            return services;
+        services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
-            .AddCluster().AddAddresses((_, _) => { }).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync));
-        kubernetes?.Invoke(Process, registered);
-        await using var services = registered.BuildServiceProvider();
-        (Cluster, _places) = (services.GetRequiredService<ClusterLink>(), services.GetRequiredService<ClusterPlaces>());
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        var recovered = new TaskCompletionSource();
-        await using var ended = term.Token.UnsafeRegister(_ => recovered.TrySetCanceled(term.Token), null);
-        await TaskGroup.RunAsync([core.RunAsync(null, () => recovered.TrySetResult(), term.Token), JoinAsync(), HoldAddressesAsync()], term);
-
-        async Task JoinAsync()
-        {
-            await recovered.Task;
-            HasRecovered = true;
-            await Cluster.RunAsync(term.Token);
-        }
-
-        async Task HoldAddressesAsync()
-        {
-            await recovered.Task;
-            if (_machine.Spec.HoldsAddresses)
-                await services.GetRequiredService<AddressKeeper>().RunAsync(term.Token);
-            else
-                await Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, term.Token);
-        }
+            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddCluster();
+        // The other parts of this feature read the real machine.
+        foreach (var service in new ServiceCollection().AddAddresses((_, _) => { }).Where(s => s.ServiceType != typeof(IAgentPart)))
+            services.Add(service);
+        if (_machine.Spec.HoldsAddresses)
+            services.AddSingleton<IAgentPart>(s => s.GetRequiredService<AddressKeeper>());
+        services.AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync));
+        _machine.Spec.Kubernetes?.Invoke(Process, services);
+        return services;
     }
 
     /// <summary>As over the agents' own connections.</summary>
@@ -184,12 +173,14 @@ internal sealed class SimulatedNode : ICniExecutor
         return null;
     }
 
-    // The cluster's part where there is none: it assigns the node's blocks, once, and confirms them after a boot.
-    private async Task AdoptAsync(NodeCore core)
+    private async Task RecoveredAsync(IServiceProvider services)
     {
         HasRecovered = true;
-        await core.PodCidrs.AdoptAsync(_machine.PodCidrs, CorrelationId.None, null);
-        core.Readiness.NeedsConfirmation = false;
+        if (Cluster is not null)
+            return;
+        // The cluster's part where there is none: it assigns the node's blocks, once, and confirms them after a boot.
+        await services.GetRequiredService<PodCidrKeeper>().AdoptAsync(_machine.PodCidrs, CorrelationId.None, null);
+        Core!.Readiness.NeedsConfirmation = false;
     }
 
     private void EndCalls()
@@ -212,4 +203,18 @@ internal sealed class SimulatedNode : ICniExecutor
             SnapshotEvery = _machine.Spec.SnapshotEvery,
         };
     }
+}
+
+/// <summary>What tests use of a running agent.</summary>
+internal sealed class RunningCore(IServiceProvider services)
+{
+    public NodeFold Fold { get; } = services.GetRequiredService<NodeFold>();
+
+    public Reconciler Reconciler { get; } = services.GetRequiredService<Reconciler>();
+
+    public AgentReadiness Readiness { get; } = services.GetRequiredService<AgentReadiness>();
+
+    public JournalMaintenance Journal { get; } = services.GetRequiredService<JournalMaintenance>();
+
+    public CniService Cni { get; } = services.GetRequiredService<CniService>();
 }

@@ -12,9 +12,6 @@ internal static class LinenFeature
     public static IServiceCollection AddLinen(this IServiceCollection services) => services.AddPart(s =>
     {
         var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
-        var linen = s.Make<LinenService>(new LinenBridges(() => ovs.IsConnected ? ovs.Database : null, options.DatapathType), options.Bridge.Value);
-        var cni = s.GetRequiredService<CniService>();
-        cni.OtherPlugins = cni.OtherPlugins.Add(linen);
-        return linen;
-    });
+        return s.Make<LinenService>(new LinenBridges(() => ovs.IsConnected ? ovs.Database : null, options.DatapathType), options.Bridge.Value);
+    }).AddSingleton<IChainedPlugin>(s => s.GetRequiredService<LinenService>());
 }

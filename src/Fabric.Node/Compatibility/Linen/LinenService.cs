@@ -17,7 +17,7 @@ namespace Fabric.Node.Compatibility.Linen;
 /// Answers calls for the plugin Linen, which follows the plugin <c>bridge</c> in a list and connects its pods across nodes. Lives on the event loop.
 /// </summary>
 /// <param name="ownBridge">Fabric's own bridge.</param>
-public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, AgentLog log, TimeProvider time) : IAgentPart, IOtherPlugin
+public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, AgentLog log, TimeProvider time) : IAgentPart, IChainedPlugin
 {
     /// <summary>Open vSwitch answers within milliseconds unless it is not running.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);

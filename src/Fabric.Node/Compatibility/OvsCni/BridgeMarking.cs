@@ -4,7 +4,6 @@ using Fabric.Kubernetes;
 using Fabric.Node.Base;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 
@@ -34,10 +33,4 @@ internal sealed class BridgeMarking(
             await own.Changed.WaitAsync(seen, cancellationToken);
         }
     }
-}
-
-internal static class BridgeMarkingFeature
-{
-    public static IServiceCollection AddBridgeMarking(this IServiceCollection services, BridgeResources resources) =>
-        services.AddPart(s => s.Make<BridgeMarking>(resources));
 }

@@ -6,30 +6,19 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 
-/// <summary>Carries out <see cref="DriverCall.JoinBridge"/> and <see cref="DriverCall.LeaveBridge"/>, and passes other calls on.</summary>
+/// <summary>Carries out <see cref="DriverCall.JoinBridge"/> and <see cref="DriverCall.LeaveBridge"/>.</summary>
 /// <remarks>Lives on the event loop. Every call may come twice, and may find its work half done after a crash.</remarks>
 public sealed class UserBridgePlumber(
     IKernel kernel, Plumbing plumbing, PodLinkTurns links, IUserBridges bridges, UserPortPolicies policies, NodeFold fold, Sandboxes sandboxes,
-    TimeProvider time, IDriver others) : IDriver
+    TimeProvider time) : IPortDriver
 {
     /// <summary>The calls under way that make an attachment.</summary>
     private readonly Dictionary<AttachmentId, (CancellationTokenSource Until, Task Ended)> _joining = [];
 
-    public void Start(DriverRequest request)
-    {
-        switch (request.Call)
-        {
-            case DriverCall.JoinBridge call:
-                _ = JoinAsync(request, call);
-                break;
-            case DriverCall.LeaveBridge call:
-                _ = LeaveAsync(request, call);
-                break;
-            default:
-                others.Start(request);
-                break;
-        }
-    }
+    public bool Serves(IDriverCall call) => call is DriverCall.JoinBridge or DriverCall.LeaveBridge;
+
+    public void Start(DriverRequest request) =>
+        _ = request.Call is DriverCall.JoinBridge join ? JoinAsync(request, join) : LeaveAsync(request, (DriverCall.LeaveBridge)request.Call);
 
     private async Task JoinAsync(DriverRequest request, DriverCall.JoinBridge call)
     {
@@ -44,7 +33,7 @@ public sealed class UserBridgePlumber(
                 enter("policies");
                 await policies.ApplyAsync(link.Port, link.Sandbox, until);
                 enter("port");
-                var wanted = UserBridgeKeeper.WantedOf(link.Port);
+                var wanted = UserBridgeReconciler.WantedOf(link.Port);
                 if (await bridges.KeepAsync(wanted.Port.Database, () => IsWanted(call) ? [wanted] : [], until) is [{ Fault: { } fault }])
                     throw new SwitchException("add the port", fault, isTransient: false);
                 var there = await WhenUpAsync(wanted, until);

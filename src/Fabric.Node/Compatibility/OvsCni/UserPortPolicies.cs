@@ -5,12 +5,13 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Node.Base;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 
 /// <summary>Keeps policies in force on pods' interfaces on bridges that are not Fabric's, by rules in the pods' own namespaces.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class UserPortPolicies
+public sealed class UserPortPolicies : IAgentPart
 {
     /// <summary>A program in the pod may have changed its rules.</summary>
     private static readonly TimeSpan RenewAfter = TimeSpan.FromMinutes(1);

@@ -1,0 +1,44 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+
+namespace Fabric.Node.Agent;
+
+/// <summary>Reports changes that other programs make to the host network. Lives on the event loop.</summary>
+internal sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog log)
+{
+    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Raised when links, addresses or routes of this machine may have changed.</summary>
+    public event Action? Changed;
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var loop = SynchronizationContext.Current!;
+        var changed = new AsyncSignal();
+        _ = WatchAsync();
+        while (true)
+        {
+            await changed.WaitAsync(cancellationToken);
+            // Changes that come together are handled once.
+            await Task.Delay(SettleFor, time, cancellationToken);
+            Changed?.Invoke();
+        }
+
+        async Task WatchAsync()
+        {
+            try
+            {
+                await kernel.WatchAsync(() => loop.Post(static signal => ((AsyncSignal)signal!).Set(), changed), cancellationToken);
+            }
+            catch (KernelException e)
+            {
+                log.Warn($"{e.Message}; what others change in the node's network is found after up to a minute");
+            }
+            catch (OperationCanceledException)
+            {
+                // The agent ends.
+            }
+        }
+    }
+}

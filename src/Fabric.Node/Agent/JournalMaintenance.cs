@@ -1,0 +1,97 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Agent;
+
+/// <summary>Records the agent's start and stop in the journal, compacts the journal, and probes it after a failed write.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class JournalMaintenance(
+    NodeParameters node, AgentIdentity identity, NodeFold fold, EntityHost host, JournalHealth health, TimeProvider time, AgentLog log)
+{
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
+
+    public void Record(NodeEvent e) =>
+        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), CorrelationId.None);
+
+    /// <summary>
+    /// Journals the agent's start before recovery, because the start causes what recovery finds. A disk that does not answer delays this only
+    /// briefly.
+    /// </summary>
+    /// <returns>The start's event; null if the journal could not be written in time.</returns>
+    public async Task<Causation?> RecordStartAsync(bool newBoot, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(StartTimeout, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        var start = new NodeEvent.AgentStarted(
+            node.Options.NodeName, node.NodeUid, identity.Incarnation, node.Version, node.BootId, newBoot);
+        await host.AskAsync(NodeLife.Id(start.Node), new NodeLife.Record(start), new AskContext(CorrelationId.None, StartTimeout));
+        try
+        {
+            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, ended.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The start is journalled later.
+            return null;
+        }
+        return fold.State.Agent?.Incarnation == identity.Incarnation ? fold.Origins.Interruption.Causation : null;
+    }
+
+    /// <summary>Says in the journal that the agent stops, and stores a snapshot, so that the next start is quick.</summary>
+    public async Task RecordStopAsync(string reason)
+    {
+        await host.AskAsync(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.AgentStopped(reason)),
+            new AskContext(CorrelationId.None, TimeSpan.FromSeconds(2)));
+        try
+        {
+            await fold.SaveSnapshotAsync(CancellationToken.None);
+        }
+        catch (JournalException e)
+        {
+            log.Warn($"no snapshot at the end, the next start reads more: {e.Message}");
+        }
+    }
+
+    /// <summary>Drops the journal's oldest events that exceed the retention, but none that the fold's snapshot does not cover yet.</summary>
+    /// <exception cref="JournalException">The journal can't be written.</exception>
+    public async Task<CompactionReport> CompactAsync(Retention retention, CancellationToken cancellationToken)
+    {
+        await fold.SaveSnapshotAsync(cancellationToken);
+        var report = await fold.Journal.CompactAsync(retention, fold.SnapshotOrdering, LiveTexts.Of(fold.State), time.GetUtcNow(), cancellationToken);
+        // A stream that was idle since before its last event has no snapshot. Recovering its entity makes one when the actor passivates.
+        if (report.HeldBy is { } held && host.Knows(held))
+            host.Activate(held);
+        if (report.DroppedEvents > 0 || report.HeldEvents > 0)
+            log.Info($"journal compacted: {report.Describe()}");
+        return report;
+    }
+
+    /// <summary>
+    /// Tries to write while the journal's last write has failed. A node that refuses ADD has nothing else to write, so nothing else would show that
+    /// the journal can be written again.
+    /// </summary>
+    /// <exception cref="JournalException">The file is damaged: it is to be replaced, whatever else still works.</exception>
+    public async Task ProbeAsync(CancellationToken cancellationToken)
+    {
+        if (health.Damage is { } damage)
+            throw new JournalException(damage.Operation, damage.Reason, isTransient: false, damage) { IsDamage = true, File = damage.File };
+        if (health.Fault is null)
+            return;
+        try
+        {
+            await fold.SaveSnapshotAsync(cancellationToken);
+            health.Written();
+        }
+        catch (JournalException e) when (!e.IsDamage)
+        {
+            // It still fails. The failure was reported when it began.
+            health.WriteFailed(e.Message);
+        }
+    }
+}

@@ -1,0 +1,128 @@
+using Fabric.Actors;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Cluster;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and asks the port entity.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class Attacher(
+    IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkKeeper networks, DelegatedAddresses delegated,
+    PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps)
+{
+    public async Task<(CniResult? Result, CniError? Error)> AttachAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        var node = settings();
+        if (request.Configuration.MtuBytes > node.MtuBytes)
+        {
+            return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",
+                $"at most {node.MtuBytes}, the fabric's own MTU: larger packets would be lost in the tunnels", request.Correlation));
+        }
+        NetworkKeeper.Use? joined = null;
+        if (request.Configuration.VirtualNetwork is { } network)
+        {
+            var (granted, failure) = await networks.UseAsync(
+                network, attachment, request.Configuration.Ips, request.Correlation, request.Args.Pod?.ToObjectRef(), cancellationToken);
+            if (granted is null)
+                return (null, CniOutcomes.ErrorOf(failure!, request, request.Configuration.Ips, PortState.Absent, sandbox));
+            joined = granted;
+        }
+        // Until the attachment is in the journal, nothing else says that the network is needed here.
+        using var use = joined;
+        // Machines on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
+        if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
+            node = node with { MtuBytes = lan };
+        var wanted = Wanted(request, sandbox, node, use);
+        if ((MissingFamily(wanted, request) ?? CniOutcomes.MtuFault(wanted, request)) is { } unfit)
+            return (null, unfit);
+        if (await steps.PrepareAsync(request, cancellationToken) is { } unprepared)
+            return (null, unprepared);
+        // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
+        using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
+        var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
+        var needsLease = ipam is not null && known.Stage == PortStage.Absent;
+        if (needsLease)
+        {
+            var (leased, refusal) = await delegated.LeaseAsync(wanted, request, ipam!, turn!, cancellationToken);
+            if (leased is null)
+                return (null, refusal);
+            if (CniOutcomes.MtuFault(leased, request) is { } small)
+            {
+                await ipam!.UndoAsync(cancellationToken);
+                return (null, small);
+            }
+            wanted = leased;
+        }
+        else
+        {
+            await delegated.DetachOrphanedHoldersAsync(wanted.RequestedAddresses, wanted, request);
+        }
+        var answer = await host.AskPortAsync(request, new Port.Command.Attach(wanted));
+        if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+        {
+            // The runtime asks again. A success promises that traffic passes, so repair the link first.
+            if (known.Stage == PortStage.Ready && await check.RepairAsync(attached.State, cancellationToken) is { } failure)
+                return (null, CniErrors.TryAgainLater($"{attachment} is attached, but can't be checked: {failure}", request.Correlation));
+            foreach (var step in steps)
+                step.Attached(request);
+            return (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
+        }
+        // The lease is undone, since the runtime may never call DEL for an ADD that failed.
+        if (needsLease)
+            await ipam!.UndoAsync(cancellationToken);
+        return (null, CniOutcomes.ErrorOf(answer, request, wanted.RequestedAddresses, known, sandbox));
+    }
+
+    /// <summary>Refuses an annotated address of a family that the pod's network does not have. Otherwise it would be ignored silently.</summary>
+    private static CniError? MissingFamily(PortEvent.AttachmentRequested wanted, CniRequest request)
+    {
+        if (!request.Configuration.Annotations.HasFlag(AnnotationUse.Addresses))
+            return null;
+        foreach (var address in wanted.RequestedAddresses)
+        {
+            if (!wanted.Pools.Any(p => Port.IsPoolOf(p, address)))
+            {
+                return CniErrors.InvalidConfiguration($"annotation {PodAnnotations.AddressesKey} of pod {request.Args.Pod}", $"\"{address}\"",
+                    $"absent: the pod's network has no {(address.IsV6 ? "IPv6" : "IPv4")} addresses", request.Correlation);
+            }
+        }
+        return null;
+    }
+
+    private static PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, CniSettings node, NetworkKeeper.Use? use)
+    {
+        var attachment = request.Attachment!.Value;
+        var configuration = request.Configuration;
+        return new PortEvent.AttachmentRequested(
+            attachment,
+            configuration.Network,
+            configuration.Digest,
+            sandbox.Ref,
+            HostInterfaceName.Of(attachment),
+            configuration.Mac ?? HostInterfaceName.MacOf(attachment),
+            configuration.MtuBytes > 0 ? configuration.MtuBytes : node.MtuBytes,
+            request.Args.Pod,
+            Bridge.Id(node.Bridge),
+            use is not null ? NetworkKeeper.PoolsOf(use.Joined) : configuration.Ipam is null ? node.Pools : [],
+            configuration.Ips,
+            configuration.Ipam?.Type,
+            [],
+            [.. request.Routes.Select(r => new PodRoute(r.Destination, r.Gateway ?? GatewayOf(r.Destination, node, use))).Where(r => r.Gateway is not null)],
+            Attempt: 0,
+            node.BootId,
+            use is null ? null : new VirtualAttachment(use.Joined.Network, use.Claimed),
+            MadeWith: request.MadeWith,
+            RuntimeConfig: configuration.Runtime.IsEmpty ? null : configuration.Runtime);
+    }
+
+    /// <summary>The gateway of the attachment's network; null if the network has no addresses of the family.</summary>
+    private static IpAddress? GatewayOf(Cidr destination, CniSettings node, NetworkKeeper.Use? use) => use is not null
+        ? use.Joined.Subnets.Where(s => s.Cidr.IsV6 == destination.IsV6).Select(s => (IpAddress?)s.Gateway).FirstOrDefault()
+        : node.PodCidrs.Where(c => c.IsV6 == destination.IsV6).Select(c => (IpAddress?)c.At(1)).FirstOrDefault();
+}

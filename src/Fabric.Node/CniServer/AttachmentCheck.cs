@@ -1,0 +1,114 @@
+using Fabric.Actors;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Answers CHECK for an attachment on Fabric's bridge. Lives on the event loop.</summary>
+internal sealed class AttachmentCheck(
+    IEntityHost host, NodeFold fold, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkKeeper links, GatewayKeeper gateway, TimeProvider time)
+{
+    private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Compares an attachment with kernel and Open vSwitch, after one reconcile pass if something differs.</summary>
+    public async Task<CniError?> CheckAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        if (!fold.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Ready)
+            return CniErrors.UnknownContainer(attachment, request.Configuration.VirtualNetwork ?? request.Configuration.Network, request.Correlation);
+        if (!port.Request!.Sandbox.IsSameNamespace(sandbox.Ref))
+            return CniErrors.AttachedDifferently(attachment, "its network namespace has changed", request.Correlation);
+        var differences = new List<string>();
+        if (reconciler.IsInStep)
+            await CompareSwitchAsync(port, differences, cancellationToken);
+        if (!reconciler.IsInStep || differences.Count > 0)
+        {
+            // Open vSwitch does not answer. That says nothing about the attachment.
+            if (!await PassesAsync(port, cancellationToken) && !reconciler.IsInStep)
+            {
+                return CniErrors.TryAgainLater(
+                    $"{attachment} can't be checked: Open vSwitch does not answer, or is not in step yet", request.Correlation);
+            }
+            differences.Clear();
+            await CompareSwitchAsync(port, differences, cancellationToken);
+        }
+        // The link may have been set down a moment ago. What can be repaired is no reason to replace the pod.
+        if (await links.RepairAsync([port], cancellationToken) is { } failure)
+            differences.Add($"{port.Request.HostInterface} can't be checked: {failure}");
+        if (await gateway.RepairAsync(port, cancellationToken) is { } fault)
+            differences.Add($"host ports {string.Join(", ", port.Request.Runtime.HostPorts)} can't be checked: {fault}");
+        var seen = await kernel.InspectAsync(attachment, sandbox, cancellationToken);
+        LinkComparison.Compare(seen, port, request, differences);
+        // The interface has the MAC of prevResult, but not the recorded one: a later plugin has changed it. Let packets with it pass.
+        if (differences.Count == 0 && seen!.Mac != port.Request.Mac)
+        {
+            await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, seen.Mac));
+            if (!await PassesAsync(port, cancellationToken))
+                return CniErrors.TryAgainLater($"the MAC of {attachment} has changed, and Open vSwitch does not let it pass yet", request.Correlation);
+        }
+        if (differences.Count > 0)
+            return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
+        return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
+    }
+
+    /// <summary>Repairs the attachment's link and host ports.</summary>
+    /// <returns>Why that failed, or null.</returns>
+    public async Task<string?> RepairAsync(PortState port, CancellationToken cancellationToken) =>
+        await links.RepairAsync([port], cancellationToken) ?? await gateway.RepairAsync(port, cancellationToken);
+
+    /// <summary>Waits for one reconcile pass; false if it does not end in time. What the pass repairs is no reason to replace the pod.</summary>
+    private async Task<bool> PassesAsync(PortState port, CancellationToken cancellationToken)
+    {
+        using var deadline = new CancellationTokenSource(PassTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            await reconciler.AuditAsync(either.Token);
+            // The pass is over once a missing port is in the database again; Open vSwitch opens it some milliseconds later.
+            if (ovs.Ports.TryGetValue(port.Request!.HostInterface, out var there) && there is { OfPort: null, Error: null })
+                await reconciler.WhenForwardingAsync(port.Request.Attachment, either.Token);
+            return true;
+        }
+        catch (SwitchException)
+        {
+            // The port could not be opened. The comparison that follows says why.
+            return true;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return false;
+        }
+    }
+
+    private async Task CompareSwitchAsync(PortState port, List<string> differences, CancellationToken cancellationToken)
+    {
+        var wanted = port.Request!;
+        if (!ovs.Ports.TryGetValue(wanted.HostInterface, out var there))
+            differences.Add($"Open vSwitch has no port {wanted.HostInterface}");
+        else if (there.Error is { Length: > 0 } error)
+            differences.Add($"Open vSwitch's port {wanted.HostInterface} is broken: {error}");
+        else if (there.OfPort is null)
+            differences.Add($"Open vSwitch has not opened port {wanted.HostInterface}");
+        else if (there.OfPort != port.OfPort)
+            differences.Add($"Open vSwitch's port {wanted.HostInterface} has ofport {there.OfPort}, not {port.OfPort}");
+        else if (!await HasFlowsAsync(wanted.Attachment, cancellationToken))
+            differences.Add("flows are missing or changed");
+    }
+
+    private async Task<bool> HasFlowsAsync(AttachmentId attachment, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await reconciler.HasFlowsOnBridgeAsync(Port.Id(attachment), cancellationToken);
+        }
+        catch (SwitchException)
+        {
+            // Open vSwitch has just gone away. Report the flows as missing: the pass that follows finds out.
+            return false;
+        }
+    }
+}

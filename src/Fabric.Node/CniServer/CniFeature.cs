@@ -1,0 +1,22 @@
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Options;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Node.CniServer;
+
+internal static class CniFeature
+{
+    /// <summary>The answers to CNI calls. Features add <see cref="IAddStep"/>, <see cref="IInterfacePlugin"/> and <see cref="IChainedPlugin"/>.</summary>
+    public static IServiceCollection AddCni(this IServiceCollection services) => services
+        .AddSingleton<CniService>().AddSingleton<PodInterfaces>().AddSingleton<GarbageCollector>().AddSingleton<PendingAdds>()
+        .AddSingleton<Detacher>().AddSingleton<DetachWithoutJournal>()
+        .AddSingleton<IInterfacePlugin, FabricPlugin>()
+        .AddSingleton<Attacher>().AddSingleton<AttachmentCheck>().AddSingleton<DelegatedAddresses>().AddSingleton<HostPortClaims>()
+        .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>().State));
+
+    private static CniSettings SettingsOf(NodeParameters node, NodeState state) => new(
+        node.Options.Bridge.Value, node.Network, node.MtuBytes, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
+        [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))]);
+}

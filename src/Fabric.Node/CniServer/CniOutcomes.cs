@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Translates an attachment's state or refusal into the result or error of an ADD.</summary>
+internal static class CniOutcomes
+{
+    /// <summary>Refuses an MTU with which the pod can't have the addresses that it is to get.</summary>
+    public static CniError? MtuFault(PortEvent.AttachmentRequested wanted, CniRequest request) =>
+        wanted.MtuBytes < PodLinkRequest.LeastIpv6MtuBytes
+            && (wanted.Pools.Any(p => Port.IsPoolOf(p, IpAddress.V6(0))) || wanted.DelegatedAddresses.Any(a => a.Address.IsV6))
+        ? CniErrors.InvalidConfiguration("mtu", $"{wanted.MtuBytes}",
+            $"at least {PodLinkRequest.LeastIpv6MtuBytes}, because the pod gets an IPv6 address, and IPv6 needs that much", request.Correlation)
+        : null;
+
+    public static CniResult ResultOf(PortState port, CniRequest request, Sandbox sandbox)
+    {
+        var wanted = port.Request!;
+        var ready = port.Ready!;
+        var link = Plumbing.LinkOf(port);
+        var gateways = port.Assigned.Values.ToDictionary(a => a.Address.Address, a => (IpAddress?)a.Gateway);
+        if (wanted.Delegated is { } delegated)
+        {
+            foreach (var (address, gateway) in wanted.DelegatedAddresses.Zip(delegated.Gateways))
+                gateways[address.Address] = gateway;
+        }
+        ImmutableArray<CniInterface> interfaces =
+        [
+            new(wanted.HostInterface.Value, ready.HostMac.ToString(), "", wanted.MtuBytes),
+            new(wanted.Attachment.IfName.Value, ready.Mac == default ? "" : ready.Mac.ToString(), sandbox.Ref.Path, wanted.MtuBytes,
+                PciId: wanted.UserBridge?.Function?.Address ?? ""),
+        ];
+        return new CniResult(
+            interfaces,
+            [.. link.Addresses.Select(a => new CniIp(a, gateways.GetValueOrDefault(a.Address) ?? GatewayOf(link, a), Interface: 1))],
+            [.. RoutesOf(port).Select(r => new CniRoute(r.Destination, r.Gateway))],
+            // As in the reference plugins, the configuration's DNS settings replace the IPAM plugin's.
+            request.Configuration.Dns.IsEmpty ? wanted.Delegated?.Dns ?? CniDns.Empty : request.Configuration.Dns);
+    }
+
+    /// <summary>The routes that were set for an attachment.</summary>
+    public static IEnumerable<PodRoute> RoutesOf(PortState port) => Plumbing.LinkOf(port).Routes.Except(port.Ready?.RoutesLeftOut ?? []);
+
+    private static IpAddress? GatewayOf(PodLinkRequest link, AddressPrefix address) =>
+        link.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && r.Destination.IsV6 == address.Address.IsV6)?.Gateway;
+
+    public static CniError ErrorOf(
+        AskResult answer, CniRequest request, ImmutableArray<IpAddress> addresses, PortState known, Sandbox sandbox)
+    {
+        var attachment = request.Attachment!.Value;
+        var network = request.Configuration.VirtualNetwork ?? request.Configuration.Network;
+        var correlation = request.Correlation;
+        if (answer is AskResult.Unavailable unavailable)
+            return CniErrors.TryAgainLater($"{attachment} could not be attached: {unavailable.Reason}", correlation);
+        if (answer is not AskResult.Rejected { Reason: var reason })
+            return CniErrors.Unclassified($"unexpected answer {answer}", correlation);
+        return reason.Code switch
+        {
+            RejectionCode.AttachedOtherwise => CniErrors.AttachedDifferently(attachment, reason.Message, correlation),
+            RejectionCode.UnknownNetwork => CniErrors.InvalidConfiguration(
+                request.Configuration.Annotations.HasFlag(AnnotationUse.Network)
+                    ? $"annotation {PodAnnotations.NetworkKey} of pod {request.Args.Pod}"
+                    : "network",
+                $"\"{network}\"", $"\"default\" or a virtual network's name: {reason.Message}", correlation),
+            RejectionCode.BlocksExhausted or RejectionCode.PoolExhausted => CniErrors.PoolExhausted(network, reason.Message, correlation),
+            RejectionCode.AddressOutside or RejectionCode.AddressReserved or RejectionCode.AddressHeld or RejectionCode.AddressDiffers =>
+                CniErrors.AddressUnavailable(addresses.FirstOrDefault(), network, reason.Message, correlation),
+            RejectionCode.InterfaceExists => CniErrors.InterfaceExists(attachment.IfName, sandbox.Ref.Path, correlation),
+            RejectionCode.Ovs or RejectionCode.OfPortsExhausted =>
+                CniErrors.PortFailed(HostInterfaceName.Of(attachment).Value, reason.Message, correlation),
+            RejectionCode.Sandbox => CniErrors.HostNamespace(sandbox.Ref.Path, correlation),
+            RejectionCode.Kernel => CniErrors.InputOutput($"attaching {attachment}", reason.Message, correlation),
+            RejectionCode.Internal => CniErrors.Unclassified(reason.Message, correlation),
+            // These conditions pass by themselves, or an operator ends them.
+            RejectionCode.Detaching or RejectionCode.DetachedMeanwhile or RejectionCode.Timeout or RejectionCode.AgentRestarted
+                or RejectionCode.Unavailable or RejectionCode.OvsAway or RejectionCode.AddressesHeld or RejectionCode.PoolClosed
+                or RejectionCode.OfPortHeld or RejectionCode.NotConfigured or RejectionCode.NetworkMadeAnew or RejectionCode.ZonesExhausted
+                // No attachment meets these: they answer operators and the cluster's singletons.
+                or RejectionCode.UnknownNode or RejectionCode.NodeUp or RejectionCode.UpgradePending
+                or RejectionCode.ClusterCidrInvalid or RejectionCode.PodCidrsExhausted
+                or RejectionCode.AssignmentsOutdated or RejectionCode.SourceFixed or RejectionCode.SourceUnknown or RejectionCode.MeshNotOpen
+                or RejectionCode.MeshOpenOtherwise or RejectionCode.NetworkExists or RejectionCode.NetworkInvalid or RejectionCode.NetworkInUse
+                or RejectionCode.VniInUse or RejectionCode.VnisExhausted => CniErrors.TryAgainLater(
+                    $"{attachment} could not be attached (its stage was {known.Stage.ToString().ToLowerInvariant()}): {reason.Message}", correlation),
+        };
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>
+/// Addresses that an IPAM plugin gives. The fabric carries only addresses of this node's blocks, and Fabric gives out the same addresses itself. So
+/// each is claimed from its pool, like an address that the configuration asks for.
+/// </summary>
+internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<CniSettings> settings, TimeProvider time)
+{
+    /// <summary>How many offers to try. A plugin that does not know Fabric's pods may offer some of their addresses first.</summary>
+    private const int MaxOffers = 20;
+
+    private static readonly AddressPool s_poolRules = new();
+
+    /// <summary>Asks the plugin until its addresses are free, and returns the others to it.</summary>
+    public async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
+        PortEvent.AttachmentRequested wanted, CniRequest request, IpamRounds ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
+    {
+        var offered = new HashSet<IpAddress>();
+        while (true)
+        {
+            var (result, error) = await ipam.LeaseAsync(turn, cancellationToken);
+            if (result is null)
+                return (null, error);
+            var (addresses, routes) = IpamRounds.Shape(result, request.Configuration.IsDefaultGateway);
+            await DetachOrphanedHoldersAsync([.. addresses.Select(a => a.Address)], wanted, request);
+            if (FaultOf(addresses, wanted) is not { } fault)
+                return (Leased(wanted, addresses, routes, result), null);
+            await ipam.UndoAsync(cancellationToken);
+            if (!fault.IsTaken || !offered.Add(fault.Address) || offered.Count == MaxOffers)
+                return (null, CniErrors.AddressUnavailable(fault.Address, wanted.Network, fault.Why, request.Correlation));
+        }
+    }
+
+    private PortEvent.AttachmentRequested Leased(
+        PortEvent.AttachmentRequested wanted, ImmutableArray<AddressPrefix> addresses, ImmutableArray<PodRoute> routes, IpamResult result)
+    {
+        // A pool lends one address to an attachment; a plugin's further ones of the same family are only compared with those in use.
+        ImmutableArray<IpAddress> claimed = [.. addresses.Select(a => a.Address).DistinctBy(a => a.IsV6)];
+        return wanted with
+        {
+            Pools = [.. settings().Pools.Where(pool => claimed.Any(a => Port.IsPoolOf(pool, a)))],
+            RequestedAddresses = claimed,
+            DelegatedAddresses = addresses,
+            Routes = routes,
+            Delegated = new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns),
+        };
+    }
+
+    /// <summary>Why one of the addresses can't be the attachment's, by the pools' own rules; null if all can.</summary>
+    private (IpAddress Address, string Why, bool IsTaken)? FaultOf(ImmutableArray<AddressPrefix> addresses, PortEvent.AttachmentRequested wanted)
+    {
+        foreach (var address in addresses.Select(a => a.Address))
+        {
+            var pool = settings().Pools.Where(p => Port.IsPoolOf(p, address)).Select(fold.State.Pools.GetValueOrDefault).FirstOrDefault();
+            if (pool?.Cidr?.Contains(address) != true)
+            {
+                return (address, $"IPAM plugin {wanted.IpamPlugin} chose it, but "
+                    + (pool?.Cidr is { } cidr ? $"this node's pod CIDR is {cidr}" : $"this node has no {(address.IsV6 ? "IPv6" : "IPv4")} pod CIDR")
+                    + ", and other nodes can't reach pods outside of that; give the plugin a range in it, or attach to a virtual network", false);
+            }
+            var decision = s_poolRules.Decide(pool, new AddressPool.Command.Allocate(wanted.Attachment, address), time.GetUtcNow());
+            if (decision is Decision.Rejected { Reason: var reason })
+                return (address, reason.Message, true);
+            if (HoldersOf([address], wanted).FirstOrDefault() is { Request.Attachment: var holder })
+                return (address, $"{address} is held by {holder}", true);
+        }
+        return null;
+    }
+
+    /// <summary>
+    /// Detaches orphaned attachments that hold one of these addresses. A pod that died without a DEL keeps its address for a late DEL, but not when
+    /// another pod asks for that address.
+    /// </summary>
+    public async Task DetachOrphanedHoldersAsync(ImmutableArray<IpAddress> addresses, PortEvent.AttachmentRequested wanted, CniRequest request)
+    {
+        foreach (var holder in HoldersOf(addresses, wanted).Where(p => p.IsOrphaned).Select(p => p.Request!.Attachment).ToArray())
+        {
+            await host.AskAsync(Port.Id(holder), new Port.Command.Detach(holder, "orphaned, and another pod asks for its address"),
+                new AskContext(request.Correlation, PortRequests.Timeout));
+        }
+    }
+
+    private IEnumerable<PortState> HoldersOf(ImmutableArray<IpAddress> addresses, PortEvent.AttachmentRequested wanted) =>
+        addresses.IsEmpty ? [] : fold.State.Ports.Values.Where(p => p.Request!.Attachment != wanted.Attachment
+            && p.Request.Virtual?.Network == wanted.Virtual?.Network && p.Addresses.Any(a => addresses.Contains(a.Address)));
+}

@@ -1,0 +1,70 @@
+using Fabric.Actors;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
+internal sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)
+{
+    private const string SwitchAway = "Open vSwitch does not answer; the detachment continues when it answers again";
+
+    /// <summary>The part of DEL that all plugins share. It does not run the IPAM plugin.</summary>
+    public async Task<CniError?> DelAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        pending.Detach(attachment);
+        var answer = await DetachAsync(request, "CNI DEL");
+        var isRemoved = answer is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
+        if (isRemoved && !withoutJournal.IsNeeded)
+        {
+            // The journal can be written again, so answer only once it has this detachment.
+            answer = await DetachAsync(request, "CNI DEL");
+            isRemoved = false;
+        }
+        if (answer is AskResult.Unavailable unavailable && !isRemoved)
+            return CniErrors.TryAgainLater($"{attachment} is not detached yet: {unavailable.Reason}", request.Correlation);
+        return answer is AskResult.Rejected rejected ? CniErrors.Unclassified(rejected.Reason.ToString(), request.Correlation) : null;
+    }
+
+    /// <summary>
+    /// Asks for a detachment and waits for its end, but not for an Open vSwitch that is away. The runtime is answered now and will repeat its DEL;
+    /// the journalled detachment goes on when Open vSwitch is back.
+    /// </summary>
+    public async Task<AskResult> DetachAsync(CniRequest request, string reason)
+    {
+        var command = new Port.Command.Detach(request.Attachment!.Value, reason);
+        // Ask even while Open vSwitch is away: an attachment that does not exist can be answered without it.
+        if (!reconciler.IsInStep)
+            return Named(await host.AskPortAsync(request, command, SwitchPatience.Within));
+        var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = ForwardAsync(host.AskPortAsync(request, command), end);
+        using (reconciler.SwitchOverdue.Register(() => end.TrySetResult(new AskResult.Unavailable(SwitchAway))))
+            return await end.Task;
+
+        AskResult Named(AskResult result) =>
+            result is AskResult.Unavailable && !reconciler.IsInStep ? new AskResult.Unavailable(SwitchAway) : result;
+    }
+
+    private static async Task ForwardAsync(Task<AskResult> ask, TaskCompletionSource<AskResult> end) => end.TrySetResult(await ask);
+
+    private async Task<bool> TryWithoutJournalAsync(CniRequest request, AttachmentId attachment, CancellationToken cancellationToken)
+    {
+        if (!withoutJournal.IsNeeded)
+            return false;
+        try
+        {
+            await withoutJournal.RemoveAsync(attachment, request.Correlation, cancellationToken);
+            return true;
+        }
+        catch (Exception e) when (e is KernelException or SwitchException
+            || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            // The answer is "try again later", with the journal's fault as the reason.
+            return false;
+        }
+    }
+}

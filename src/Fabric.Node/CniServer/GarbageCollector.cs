@@ -1,0 +1,34 @@
+using Fabric.Actors;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Answers GC: detaches a network's attachments that the runtime no longer knows. Lives on the event loop.</summary>
+internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInterfaces interfaces, IEnumerable<IInterfacePlugin> plugins)
+{
+    public async Task<CniError?> CollectAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var valid = request.ValidAttachments.ToHashSet();
+        var network = request.Configuration.Network;
+        // An ADD under way is not in the runtime's list yet.
+        var stale = fold.State.Ports
+            .Where(p => p.Value.Request!.Network == network && !valid.Contains(p.Key) && !valid.Contains(PodInterfaces.FirstOf(p.Value.Request))
+                && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.FirstOf(p.Value.Request)))
+            .Select(p => p.Key)
+            .ToArray();
+        var asks = stale.Select(a => (Attachment: a, Answer: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
+        var failures = new List<string>();
+        foreach (var (attachment, answer) in asks)
+        {
+            if (await answer is not AskResult.Replied)
+                failures.Add($"{attachment}: {await answer}");
+        }
+        foreach (var plugin in plugins)
+            await plugin.CollectedAsync(stale);
+        if (ipam is not null && await ipam.ForwardPlainAsync(cancellationToken) is { } error)
+            failures.Add(error.Message);
+        return failures.Count == 0 ? null : CniErrors.GarbageRemains(network, failures, request.Correlation);
+    }
+}

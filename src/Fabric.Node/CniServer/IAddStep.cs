@@ -1,0 +1,32 @@
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>A feature's part in every ADD. Steps run in the order of their registration, on the event loop.</summary>
+public interface IAddStep
+{
+    /// <summary>Adds what the feature knows about the pod to the runtime's request. Runs first, once for each call.</summary>
+    ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) => new(request);
+
+    /// <summary>Runs for each interface, before its IPAM plugin runs and before its attachment is journalled. An error refuses the ADD.</summary>
+    ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) => default;
+
+    /// <summary>Called for each interface on Fabric's bridge once it forwards.</summary>
+    void Attached(CniRequest request)
+    {
+    }
+}
+
+internal static class AddSteps
+{
+    /// <returns>The first step's refusal, or null.</returns>
+    public static async ValueTask<CniError?> PrepareAsync(this IEnumerable<IAddStep> steps, CniRequest request, CancellationToken cancellationToken)
+    {
+        foreach (var step in steps)
+        {
+            if (await step.PrepareAsync(request, cancellationToken) is { } refusal)
+                return refusal;
+        }
+        return null;
+    }
+}

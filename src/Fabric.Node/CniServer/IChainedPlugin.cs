@@ -1,0 +1,13 @@
+using Fabric.Messages.Cni;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>A CNI plugin that follows another in a list and creates no interface. It answers all commands itself. Used on the event loop.</summary>
+public interface IChainedPlugin
+{
+    /// <summary>Whether every call with this configuration is its own.</summary>
+    bool Serves(CniConfiguration configuration);
+
+    Task<CniResultFrame> HandleAsync(CniRequest request, CancellationToken cancellationToken);
+}

@@ -1,0 +1,44 @@
+using Fabric.Messages;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>Lets one ADD run at a time for each attachment, since IPAM plugins refuse to allocate twice.</summary>
+/// <remarks>Lives on the event loop, in memory only: a restarted agent finds no plugin of its own running.</remarks>
+public sealed class PendingAdds
+{
+    private readonly SortedDictionary<AttachmentId, Turn> _turns = [];
+
+    public bool IsUnderWay(AttachmentId attachment) => _turns.ContainsKey(attachment);
+
+    /// <summary>Waits until no other ADD of the attachment is under way, then takes its place until disposed.</summary>
+    public async Task<Turn> TakeAsync(AttachmentId attachment, CancellationToken cancellationToken)
+    {
+        while (_turns.TryGetValue(attachment, out var other))
+            await other.Ended.WaitAsync(cancellationToken);
+        return _turns[attachment] = new Turn(() => _turns.Remove(attachment));
+    }
+
+    /// <summary>Called when a DEL has come. What the plugin gives after that is returned to it.</summary>
+    public void Detach(AttachmentId attachment)
+    {
+        if (_turns.TryGetValue(attachment, out var turn))
+            turn.IsDetached = true;
+    }
+
+    /// <summary>One ADD's turn, from before its plugin runs until it is answered.</summary>
+    public sealed class Turn(Action end) : IDisposable
+    {
+        private readonly TaskCompletionSource _ended = new();
+
+        public Task Ended => _ended.Task;
+
+        /// <summary>Whether a DEL came meanwhile.</summary>
+        public bool IsDetached { get; set; }
+
+        public void Dispose()
+        {
+            end();
+            _ended.TrySetResult();
+        }
+    }
+}

@@ -1,0 +1,192 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Fabric.Messages.Cni;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.CniServer;
+
+/// <summary>
+/// Adds, checks and deletes the interface that the runtime asks for together with those that the pod's annotations ask for. Each is an attachment of its
+/// own, and goes to the plugin that serves it.
+/// </summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class PodInterfaces(
+    IEnumerable<IInterfacePlugin> plugins, NodeFold fold, Sandboxes sandboxes, Detacher detacher, DetachWithoutJournal withoutJournal,
+    Func<CniSettings> settings)
+{
+    private readonly PendingAdds _together = new();
+
+    public IInterfacePlugin PluginOf(CniRequest request) => plugins.Single(plugin => plugin.Serves(request.Configuration));
+
+    /// <summary>Whether an ADD with further interfaces is under way for this attachment.</summary>
+    public bool IsAdding(AttachmentId first) => _together.IsUnderWay(first);
+
+    /// <summary>Makes the interface of the request and those that belong to it. If one of them can't be made, none of them stays.</summary>
+    public async Task<(CniResult? Result, CniError? Error)> AddAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !MakesFurther(request))
+            return await AddOneAsync(request, sandbox, ipam, cancellationToken);
+        var (wanted, invalid) = FurtherInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
+        if (wanted is null)
+            return (null, invalid);
+        using var turn = await _together.TakeAsync(attachment, cancellationToken);
+        var made = new List<CniRequest>();
+        var own = WithOwn(request, wanted);
+        // The kernel keeps the first of two default routes, so the interface that is to have it comes first.
+        var first = wanted.Others.Where(o => o.IsDefaultGateway).ToArray();
+        var error = await AttachAllAsync(first);
+        CniResult? result = null;
+        if (error is null)
+        {
+            var isNew = !fold.State.Ports.ContainsKey(attachment);
+            (result, error) = await AddOneAsync(own, sandbox, ipam, cancellationToken);
+            if (error is null && isNew)
+                made.Add(own);
+        }
+        error ??= await AttachAllAsync(wanted.Others.Except(first));
+        if (error is null && turn.IsDetached)
+            error = CniErrors.TryAgainLater($"{attachment} was detached while being attached", request.Correlation);
+        if (error is null)
+            return (result, null);
+        await Task.WhenAll(made.Select(m => UndoAsync(m, sandbox)));
+        if (ipam is not null && made.Contains(own))
+            await ipam.UndoAsync(cancellationToken);
+        return (null, error);
+
+        async Task<CniError?> AttachAllAsync(IEnumerable<FurtherInterface> further)
+        {
+            var requests = further.Select(f => (Further: f, Request: RequestOf(f, request))).ToArray();
+            var isNew = requests.Select(r => !fold.State.Ports.ContainsKey(r.Request.Attachment!.Value)).ToArray();
+            var errors = await Task.WhenAll(requests.Select(r => AttachAsync(r.Further, r.Request, sandbox, cancellationToken)));
+            made.AddRange(requests.Where((_, i) => errors[i] is null && isNew[i]).Select(r => r.Request));
+            return Array.Find(errors, e => e is not null);
+        }
+    }
+
+    /// <summary>Checks the interface of the request and those that were made with it.</summary>
+    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
+        foreach (var further in MadeWith(request.Attachment!.Value))
+        {
+            var its = RequestOf(further, request);
+            error ??= await PluginOf(its).CheckAsync(its, sandbox, null, cancellationToken);
+        }
+        return error;
+    }
+
+    /// <summary>Removes the interface of the request and those that were made with it, all at once.</summary>
+    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        _together.Detach(attachment);
+        var others = MadeWith(attachment).Select(DelFurtherAsync).ToArray();
+        var error = await PluginOf(request).DelAsync(request, sandbox, ipam, cancellationToken);
+        foreach (var other in others)
+            error = await other is { } failure ? error ?? failure : error;
+        return error;
+
+        async Task<CniError?> DelFurtherAsync(AttachmentId further)
+        {
+            using var loan = sandbox is null ? null : sandboxes.Lend(further, sandbox);
+            var its = RequestOf(further, request);
+            return await PluginOf(its).DelAsync(its, sandbox, null, cancellationToken);
+        }
+    }
+
+    /// <summary>The attachment that the runtime knows: this one, or the one that it was made with.</summary>
+    public static AttachmentId FirstOf(PortEvent.AttachmentRequested request) =>
+        request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
+
+    private async Task<(CniResult? Result, CniError? Error)> AddOneAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        // The journal still says that the attachment is ready, and will soon say that it is detached. A success now would not last.
+        if (withoutJournal.IsPending(attachment))
+        {
+            return (null, CniErrors.TryAgainLater(
+                $"{attachment} was detached while the journal could not be written, and the detachment is not in the journal yet", request.Correlation));
+        }
+        return await PluginOf(request).AddAsync(request, sandbox, ipam, cancellationToken);
+    }
+
+    private ImmutableArray<AttachmentId> MadeWith(AttachmentId first) =>
+    [
+        .. fold.State.Ports.Where(p => p.Key.Container == first.Container && p.Value.Request!.MadeWith == first.IfName).Select(p => p.Key),
+    ];
+
+    /// <summary>Whether this ADD makes the pod's further interfaces: that of its first interface, or the plugin's own beside another plugin's.</summary>
+    private bool MakesFurther(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.Interface
+        || request.Configuration.Type == PodAnnotations.SecondaryType
+            && !fold.State.Ports.ContainsKey(request.Attachment.Value with { IfName = new InterfaceName(PodAnnotations.Interface) });
+
+    /// <summary>The runtime's request, with what the annotations say of its own interface.</summary>
+    private CniRequest WithOwn(CniRequest request, FurtherInterfaces wanted)
+    {
+        var configuration = request.Configuration;
+        if (wanted.Own is { } own)
+        {
+            var (mac, ips) = (configuration.Mac ?? own.Mac, configuration.Ips);
+            if (ips.IsEmpty && configuration.Ipam is null && own.Address is { } address)
+                ips = [address];
+            configuration = configuration with { Mac = mac, Ips = ips, Digest = own.Digest(configuration.Digest) };
+        }
+        // Whatever leads elsewhere, the cluster is still reached by the pod's own interface.
+        var others = wanted.Others.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
+        var cluster = settings().AlwaysReached.Where(c => others.Contains(c.IsV6)).Select(c => new WantedRoute(c, null));
+        return request with { Configuration = configuration, Routes = [.. wanted.OwnRoutes, .. cluster] };
+    }
+
+    private static CniRequest RequestOf(AttachmentId further, CniRequest request) =>
+        request with { Attachment = further, Configuration = request.Configuration with { Extension = null } };
+
+    private static CniRequest RequestOf(FurtherInterface further, CniRequest request) => request with
+    {
+        Attachment = request.Attachment!.Value with { IfName = further.Name },
+        MadeWith = request.Attachment.Value.IfName,
+        Routes = further.AllRoutes,
+        Configuration = request.Configuration with
+        {
+            VirtualNetwork = further.Network,
+            // Whatever the runtime's own interface is on, these are on Fabric's networks.
+            Ipam = null,
+            Extension = null,
+            Runtime = RuntimeConfig.None,
+            Mac = further.Mac,
+            Ips = further.Address is { } address ? [address] : [],
+            Digest = further.Digest(request.Configuration.Digest),
+        },
+    };
+
+    private async Task<CniError?> AttachAsync(FurtherInterface further, CniRequest request, Sandbox sandbox, CancellationToken cancellationToken)
+    {
+        using var loan = sandboxes.Lend(request.Attachment!.Value, sandbox);
+        var (_, error) = await AddOneAsync(request, sandbox, null, cancellationToken);
+        if (error is null)
+            return null;
+        var field = error.Code switch
+        {
+            CniErrorCode.InvalidConfiguration => ".name",
+            CniErrorCode.AddressUnavailable => ".ipAddress",
+            CniErrorCode.InterfaceExists => ".interface",
+            _ => "",
+        };
+        var holder = error.Code == CniErrorCode.AddressUnavailable ? HolderOf(further) : null;
+        return CniErrors.At(further.Place + field, holder is null ? error : error with { Message = $"{error.Message}, of pod {holder}" });
+    }
+
+    /// <summary>The pod of this node that has the address which an interface is to have.</summary>
+    private PodRef? HolderOf(FurtherInterface further) => fold.State.Ports.Values
+        .FirstOrDefault(p => p.Request!.Virtual?.Network == further.Network && p.Addresses.Any(a => a.Address == further.Address))?.Request!.Pod;
+
+    private async Task UndoAsync(CniRequest made, Sandbox sandbox)
+    {
+        using var loan = sandboxes.Lend(made.Attachment!.Value, sandbox);
+        await detacher.DetachAsync(made, "another interface of the pod could not be attached");
+    }
+}

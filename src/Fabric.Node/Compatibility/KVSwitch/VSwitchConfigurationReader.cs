@@ -1,0 +1,15 @@
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.Compatibility.KVSwitch;
+
+/// <summary>Reads configurations of k-vswitch, whose pods attach to Fabric's own bridge.</summary>
+internal sealed class VSwitchConfigurationReader : ConfigurationReader
+{
+    public override bool Serves(string type) => type == "k-vswitch-cni";
+
+    public override CniConfiguration Read(ConfigurationInput input) =>
+        base.Read(input) with { IsDefaultGateway = ReadFor(input.Command, () => CniJson.Bool(input.Json, "isDefaultGateway"), false) };
+
+    // k-vswitch ignores its key, and its users have values there that do not fit into a tunnel.
+    protected override int Mtu(ConfigurationInput input) => 0;
+}

@@ -1,0 +1,40 @@
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Node.Base;
+using Fabric.Node.CniServer;
+using Fabric.Node.CniSpec;
+using Fabric.Node.Options;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+internal static class OvsCniFeature
+{
+    /// <summary>ovs-cni's plugins and its marker, with this machine's Open vSwitch and ovs-cni's cache files.</summary>
+    public static IServiceCollection AddOvsCni(this IServiceCollection services, NodeOptions options)
+    {
+        services.AddOvsCniPlugins()
+            .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
+            .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetRequiredService<AgentLog>()));
+        return options is { Kubernetes: not null, BridgeResources: { } resources } ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
+    }
+
+    /// <summary>Pods' ports and mirrors on the registered <see cref="IUserBridges"/>.</summary>
+    public static IServiceCollection AddOvsCniPlugins(this IServiceCollection services) => services
+        .AddSingleton<ConfigurationReader, OvsConfigurationReader>()
+        .AddSingleton<IInterfacePlugin, OvsPlugin>()
+        .AddSingleton<IChainedPlugin, OvsMirrorPlugin>()
+        .AddSingleton<IPortDriver, UserBridgePlumber>()
+        .AddSingleton<PortRecordReader>(s => token => s.GetRequiredService<IUserBridges>().ReadPortRecordsAsync("", token))
+        .AddPart<UserBridgeReconciler>()
+        .AddPart<UserPortPolicies>();
+
+    /// <summary>The cache files and the marker's resources. The kubelet creates the cache's folder for the DaemonSet, even if ovs-cni never ran.</summary>
+    public static FeatureCleanup Cleanup(RawOptions raw) => new(
+        new OvsCache(OvsCache.Folder, new AgentLog(NullLogger.Instance)).DeleteAsync,
+        [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!],
+        (api, node, token) => raw.Text("bridge-marker") == "on"
+            ? BridgeMarker.RemoveAllAsync(api, node, new BridgeResources(raw.Text("bridge-marker-prefix")!), token)
+            : Task.CompletedTask);
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>Reads the configurations of ovs-cni's three plugins. Their extension is an <see cref="OvsNetwork"/> or <see cref="OvsMirrors"/>.</summary>
+internal sealed class OvsConfigurationReader : ConfigurationReader
+{
+    public override bool Serves(string type) => type is UserBridgePort.PluginType or OvsMirrors.ProducerType or OvsMirrors.ConsumerType;
+
+    public override CniConfiguration Read(ConfigurationInput input)
+    {
+        var json = OvsFlatFile.Complete(input.Command, input.Json);
+        return base.Read(input) with
+        {
+            Extension = IsPort(input)
+                ? OvsNetworkReader.Read(input.Command, json, input.Frame.Args, input.ArgsCni)
+                : OvsMirrors.Read(input.Command, input.Type, json),
+        };
+    }
+
+    // As in ovs-cni, CNI_ARGS wins over args.cni.
+    protected override MacAddress? ArgsMac(ConfigurationInput input) => IsPort(input) && OvsNetworkReader.Arg(input.Frame.Args, "MAC") is { } given
+        ? MacRule.TryParse(given, out var mac) ? mac : throw new CniJsonException("CNI_ARGS: mac", $"'{given}'", MacRule.Text)
+        : base.ArgsMac(input);
+
+    // Requested addresses are the IPAM plugin's concern.
+    protected override ImmutableArray<IpAddress> Ips(ConfigurationInput input) => IsPort(input) ? [] : base.Ips(input);
+
+    // The node can't reach pods on these bridges.
+    protected override RuntimeConfig Runtime(ConfigurationInput input) => IsPort(input) ? RuntimeConfig.None : base.Runtime(input);
+
+    protected override int Mtu(ConfigurationInput input) => base.Mtu(input with { Json = OvsFlatFile.Complete(input.Command, input.Json) });
+
+    private static bool IsPort(ConfigurationInput input) => input.Type == UserBridgePort.PluginType;
+}
+
+internal static class OvsConfiguration
+{
+    extension(CniConfiguration configuration)
+    {
+        public OvsNetwork? Ovs => configuration.Extension as OvsNetwork;
+
+        public OvsMirrors? Mirrors => configuration.Extension as OvsMirrors;
+
+        /// <summary>Whether the IPAM plugin works on the pod's interface, so it runs after ADD has made that and before DEL removes it.</summary>
+        public bool LeasesLate => configuration.Ipam?.Type == "dhcp";
+    }
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using Fabric.Messages;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>What a configuration of ovs-cni's mirror plugins asks for. They stand behind a plugin of type <c>ovs</c> in the list.</summary>
+/// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>
+/// <param name="IsConsumer">Whether the port gets the copies; else its own packets are copied.</param>
+/// <param name="Uses">A use that copies nothing is refused with the port's name, which is not known here.</param>
+public sealed record OvsMirrors(string Database, string Bridge, bool IsConsumer, ImmutableArray<MirrorUse> Uses)
+{
+    public const string ProducerType = "ovs-mirror-producer";
+
+    public const string ConsumerType = "ovs-mirror-consumer";
+
+    /// <param name="json">The configuration, completed by <see cref="OvsFlatFile"/>.</param>
+    internal static OvsMirrors Read(CniCommand command, string type, JsonElement json)
+    {
+        var isConsumer = type == ConsumerType;
+        var database = OvsNetworkReader.Database(command, json);
+        if (ConfigurationReader.Removes(command))
+        {
+            return new OvsMirrors(database, "", isConsumer, ConfigurationReader.ReadFor<ImmutableArray<MirrorUse>>(
+                command, () => [.. CniJson.Array(json, "mirrors").Select(item => Use(item, isConsumer))], []));
+        }
+        if (CniJson.String(json, "bridge") is not { Length: > 0 } bridge)
+            throw new CniJsonException("bridge", CniJson.Member(json, "bridge")?.GetRawText(), "the bridge of the pod's port");
+        ImmutableArray<MirrorUse> uses = [.. CniJson.Array(json, "mirrors").Select(item => Use(item, isConsumer))];
+        return uses.IsEmpty || uses.DistinctBy(u => u.Name).Count() < uses.Length
+            ? throw new CniJsonException("mirrors", CniJson.Member(json, "mirrors")?.GetRawText(), "a list of mirrors, each named once")
+            : new OvsMirrors(database, bridge, isConsumer, uses);
+    }
+
+    private static MirrorUse Use(JsonElement item, bool isConsumer)
+    {
+        if (item.ValueKind != JsonValueKind.Object || CniJson.String(item, "name", "mirrors.") is not { Length: > 0 } name)
+            throw CniJson.Wrong("mirrors", item, "a list of {\"name\": …, \"ingress\": …, \"egress\": …}");
+        return isConsumer
+            ? new MirrorUse(name, Ingress: false, Egress: false, Output: true)
+            : new MirrorUse(name, Flag(item, "ingress"), Flag(item, "egress"), Output: false);
+    }
+
+    private static bool Flag(JsonElement item, string name) => CniJson.Member(item, name) is { } member
+        && (member.ValueKind is JsonValueKind.True or JsonValueKind.False
+            ? member.GetBoolean()
+            : throw CniJson.Wrong("mirrors." + name, member, "true or false"));
+}

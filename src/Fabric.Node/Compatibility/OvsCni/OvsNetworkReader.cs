@@ -1,0 +1,156 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using Fabric.Messages.Cni;
+using Fabric.Node.CniSpec;
+using Fabric.Ovs.Ovsdb;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>Reads the keys of ovs-cni's configuration, and those of <c>CNI_ARGS</c> that it knows.</summary>
+internal static class OvsNetworkReader
+{
+    /// <summary>The bridge that OVN attaches logical ports to.</summary>
+    private const string IntegrationBridge = "br-int";
+
+    private const int HighestVlan = 4095;
+
+    // As ovs-cni has them: it looks so often, with so many milliseconds between.
+    private const int DefaultRetries = 5, DefaultIntervalMs = 600;
+
+    private static readonly string[] s_modes = ["access", "trunk", "native-untagged", "native-tagged", "dot1q-tunnel"];
+
+    /// <param name="json">The configuration, completed by <see cref="OvsFlatFile"/>.</param>
+    /// <param name="args"><c>CNI_ARGS</c>, which wins over <c>args.cni</c> here.</param>
+    public static OvsNetwork Read(CniCommand command, JsonElement json, string args, JsonElement? cniArgs)
+    {
+        var database = Database(command, json);
+        if (ConfigurationReader.Removes(command))
+            return new OvsNetwork("", database, "trunk", null, [], null, "", "", false, null, "", 0);
+        var logicalPort = Arg(args, "OvnPort") ?? FromArgsCni(cniArgs, "ovnPort");
+        var device = DeviceId(json);
+        var bridge = CniJson.String(json, "bridge");
+        if (bridge.Length == 0 && (device.Length == 0 || logicalPort is not null))
+        {
+            bridge = logicalPort is not null
+                ? IntegrationBridge
+                : throw new CniJsonException("bridge", CniJson.Member(json, "bridge")?.GetRawText(), "the name of a bridge of Open vSwitch");
+        }
+        var (mode, tag, trunks) = Vlans(json);
+        return new OvsNetwork(
+            bridge, database, mode, tag, trunks,
+            CniJson.Int(json, "ofport_request", 0, 65279) is > 0 and var ofPort ? ofPort : null,
+            CniJson.String(json, "interface_type"), device, IsVdpa(json), logicalPort, Arg(args, "K8S_POD_UID") ?? "", UpWithinMs(json));
+    }
+
+    /// <summary>The value of a pair of <c>CNI_ARGS</c>, whose key may be in any case; null if it is missing or empty.</summary>
+    public static string? Arg(string args, string key) => args.Split(';', StringSplitOptions.TrimEntries)
+        .Where(pair => pair.Length > key.Length + 1 && pair[key.Length] == '=' && pair.StartsWith(key, StringComparison.OrdinalIgnoreCase))
+        .Select(pair => pair[(key.Length + 1)..]).FirstOrDefault();
+
+    private static string? FromArgsCni(JsonElement? cniArgs, string key) =>
+        ConfigurationReader.FromArgsCni(cniArgs, key) is { ValueKind: JsonValueKind.String } member && member.GetString() is { Length: > 0 } text ? text : null;
+
+    private static string DeviceId(JsonElement json)
+    {
+        if (CniJson.String(json, "deviceID") is not { Length: > 0 } text)
+            return "";
+        var address = text.ToLowerInvariant();
+        return PciAddressRule.Holds(address) ? address : throw CniJson.Wrong("deviceID", json.GetProperty("deviceID"), PciAddressRule.Text);
+    }
+
+    /// <summary>Reads what the device plugin says of the device (the device information specification of the network plumbing working group).</summary>
+    private static bool IsVdpa(JsonElement json)
+    {
+        const string Key = "runtimeConfig.CNIDeviceInfoFile";
+        if (CniJson.Object(json, "runtimeConfig") is { } runtime)
+            _ = CniJson.String(runtime, "CNIDeviceInfoFile", "runtimeConfig.");
+        var text = CniJson.String(json, CniProtocol.DeviceInfoKey);
+        if (text.Length == 0)
+            return false;
+        try
+        {
+            using var info = JsonDocument.Parse(text);
+            return info.RootElement.ValueKind == JsonValueKind.Object
+                ? CniJson.String(info.RootElement, "type", Key + ": ") == "vdpa"
+                : throw new CniJsonException(Key, null, "a file with a JSON object, and this one has something else");
+        }
+        catch (JsonException e)
+        {
+            throw new CniJsonException(Key, null, $"a file with JSON, and this one has none: {e.Message}");
+        }
+    }
+
+    /// <summary>As <see cref="Database(JsonElement)"/>. If the database can't be told, what is to be removed is looked for in the agent's own.</summary>
+    public static string Database(CniCommand command, JsonElement json) => ConfigurationReader.ReadFor(command, () => Database(json), "");
+
+    /// <summary>The endpoint of <c>socket_file</c>; a path without a type is a unix socket's.</summary>
+    public static string Database(JsonElement json)
+    {
+        const string Key = "socket_file";
+        if (CniJson.Member(json, Key) is not { } member || CniJson.Text(member, Key) is not { Length: > 0 } text)
+            return "";
+        var endpoint = text.StartsWith('/') ? "unix:" + text : text;
+        try
+        {
+            return OvsdbEndpoint.Parse(endpoint).ToString();
+        }
+        catch (FormatException) when (endpoint.StartsWith("ssl:", StringComparison.Ordinal))
+        {
+            throw CniJson.Wrong(Key, member, "unix:/PATH or tcp:HOST:PORT: Fabric has no certificate to show to a server with TLS");
+        }
+        catch (FormatException)
+        {
+            throw CniJson.Wrong(Key, member, "unix:/PATH, tcp:HOST:PORT or a socket's absolute path");
+        }
+    }
+
+    private static int UpWithinMs(JsonElement json)
+    {
+        const int Longest = 600_000;
+        var retries = CniJson.Int(json, "link_state_check_retries", 0, 1000) is > 0 and var r ? r : DefaultRetries;
+        var interval = CniJson.Int(json, "link_state_check_interval", 0, Longest) is > 0 and var i ? i : DefaultIntervalMs;
+        return (int)Math.Min(Longest, (long)retries * interval);
+    }
+
+    private static (string Mode, int? Tag, ImmutableArray<int> Trunks) Vlans(JsonElement json)
+    {
+        var tag = CniJson.Int(json, "vlan", 0, HighestVlan);
+        var trunks = Trunks(json);
+        // As in ovs-cni a trunk has no tag, also where both are given.
+        if (CniJson.Member(json, "vlan_mode") is not { } member || CniJson.Text(member, "vlan_mode") is not { Length: > 0 } mode)
+            return tag is null || !trunks.IsEmpty ? ("trunk", null, trunks) : ("access", tag, []);
+        if (!s_modes.Contains(mode, StringComparer.Ordinal))
+            throw CniJson.Wrong("vlan_mode", member, string.Join(", ", s_modes[..^1]) + $" or {s_modes[^1]}");
+        if (mode == "trunk")
+            return (mode, null, trunks);
+        if (tag is null)
+            throw new CniJsonException("vlan", null, $"the VLAN's number, which vlan_mode {mode} needs");
+        return mode == "access" && !trunks.IsEmpty
+            ? throw CniJson.Wrong("trunk", json.GetProperty("trunk"), "absent with vlan_mode access: such a port has one VLAN")
+            : (mode, tag, trunks);
+    }
+
+    private static ImmutableArray<int> Trunks(JsonElement json)
+    {
+        var vlans = new SortedSet<int>();
+        foreach (var item in CniJson.Array(json, "trunk"))
+        {
+            if (item.ValueKind != JsonValueKind.Object)
+                throw CniJson.Wrong("trunk", item, "a list of {\"id\": …} and {\"minID\": …, \"maxID\": …}");
+            var (id, first, last) = (Vlan(item, "id"), Vlan(item, "minID"), Vlan(item, "maxID"));
+            if (first > last)
+                throw CniJson.Wrong("trunk", item, "a range whose minID is not above its maxID");
+            if (id is { } one)
+                vlans.Add(one);
+            // As in ovs-cni, half a range adds nothing.
+            if (first is { } from && last is { } to)
+                vlans.UnionWith(Enumerable.Range(from, to - from + 1));
+        }
+        // Without any VLAN, the port would carry them all.
+        return vlans.Count == 0 && CniJson.Array(json, "trunk").Any()
+            ? throw CniJson.Wrong("trunk", json.GetProperty("trunk"), "a list with at least one id, or one range with minID and maxID")
+            : [.. vlans];
+    }
+
+    private static int? Vlan(JsonElement item, string name) => CniJson.Int(item, name, 0, HighestVlan, "trunk.");
+}

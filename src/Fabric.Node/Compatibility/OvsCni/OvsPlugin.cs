@@ -1,0 +1,358 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.CniServer;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>Answers the calls of ovs-cni's users: pods' ports on bridges that are not Fabric's.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+/// <param name="cache">Where ovs-cni looks for what it needs to know at a DEL; null: nowhere.</param>
+internal sealed class OvsPlugin(
+    IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkKeeper links, Func<CniSettings> settings,
+    BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, AgentLog log, OvsCache? cache = null)
+    : IInterfacePlugin
+{
+    /// <summary>What the kernel gives a veth pair of which nobody says anything.</summary>
+    private const int DefaultMtuBytes = 1500;
+
+    private static readonly TimeSpan CheckWithin = TimeSpan.FromSeconds(5);
+
+    private readonly OvsPlaces _places = new(fold, bridges, kernel, settings);
+
+    public bool Serves(CniConfiguration configuration) => configuration.Ovs is not null;
+
+    public async Task<(CniResult? Result, CniError? Error)> AddAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        if (await steps.PrepareAsync(request, cancellationToken) is { } unprepared)
+            return (null, unprepared);
+        if (readiness() is { IsReady: false } now)
+            return (null, CniErrors.TryAgainLater(now.Reason, request.Correlation));
+        if (request.Configuration.Ovs!.IsVdpa)
+        {
+            return (null, CniErrors.UnsupportedField("runtimeConfig.CNIDeviceInfoFile", "a vdpa device",
+                "let the device plugin offer the virtual function itself", request.Correlation));
+        }
+        await FinishDetachingAsync(request);
+        var (place, refusal) = await _places.FindAsync(request, cancellationToken);
+        if (place is null)
+            return (null, refusal);
+        await RemoveBrokenAsync(place.Port.Database, cancellationToken);
+        // There is no interface that could have an address: the program that drives the function must know it.
+        if (place.Port.Function is { NetDevice: null })
+            ipam = null;
+        // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
+        using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
+        var isLate = ipam is not null && request.Configuration.LeasesLate;
+        var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
+        var wanted = Wanted(request, sandbox, place);
+        var needsLease = ipam is not null && !isLate && known.Stage == PortStage.Absent;
+        if (needsLease)
+        {
+            var (leased, failure) = await LeaseAsync(wanted, request, ipam!, turn!, cancellationToken);
+            if (leased is null)
+                return (null, failure);
+            if (CniOutcomes.MtuFault(leased, request) is { } small)
+            {
+                await ipam!.UndoAsync(cancellationToken);
+                return (null, small);
+            }
+            wanted = leased;
+        }
+        if (cache is not null)
+            await cache.WriteAsync(attachment, request.Configuration, place.Port);
+        var answer = await host.AskPortAsync(request, new Port.Command.Attach(wanted));
+        if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+        {
+            if (known.Stage == PortStage.Ready && await FaultOfAsync(attached.State, cancellationToken) is { } fault)
+                return (null, CniErrors.TryAgainLater($"{attachment} is attached, but can't be checked: {fault}", request.Correlation));
+            return isLate && attached.State.Addresses.IsEmpty
+                ? await LeaseLateAsync(attached.State, request, sandbox, ipam!, cancellationToken)
+                : (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
+        }
+        // The lease is undone, since the runtime may never call DEL for an ADD that failed.
+        if (needsLease)
+            await ipam!.UndoAsync(cancellationToken);
+        return (null, CniOutcomes.ErrorOf(answer, request, [], known, sandbox));
+    }
+
+    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        if (!fold.State.Ports.TryGetValue(attachment, out var port))
+            return await CheckForeignAsync(request, sandbox, ipam, cancellationToken);
+        if (port is not { Stage: PortStage.Ready, Request.UserBridge: not null })
+            return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
+        if (!port.Request.Sandbox.IsSameNamespace(sandbox.Ref))
+            return CniErrors.AttachedDifferently(attachment, "its network namespace has changed", request.Correlation);
+        var differences = new List<string>();
+        try
+        {
+            if (await FaultOfAsync(port, cancellationToken) is { } fault)
+                differences.Add(fault);
+        }
+        catch (SwitchException e) when (e.IsTransient)
+        {
+            return CniErrors.TryAgainLater($"{attachment} can't be checked: {e.Message}", request.Correlation);
+        }
+        var hasInterface = port.Request.UserBridge.Function is not { NetDevice: null };
+        if (hasInterface)
+            LinkComparison.Compare(await kernel.InspectAsync(attachment, sandbox, cancellationToken), port, request, differences);
+        if (differences.Count > 0)
+            return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
+        return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
+    }
+
+    /// <summary>Compares an attachment that ovs-cni has made with the result of its ADD. Fabric repairs nothing there.</summary>
+    private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var (attachment, ovs) = (request.Attachment!.Value, request.Configuration.Ovs!);
+        ImmutableSortedDictionary<string, UserBridge> there;
+        try
+        {
+            there = await bridges.ReadAsync(ovs.Database, cancellationToken);
+        }
+        catch (SwitchException e)
+        {
+            return CniErrors.TryAgainLater($"{attachment} can't be checked: {e.Message}", request.Correlation);
+        }
+        var (bridge, port) = there.Values.SelectMany(b => b.Ports.Select(p => (b.Name, Port: p)))
+            .FirstOrDefault(p => p.Port.IsOf(request.NetNsPath, attachment.IfName));
+        if (port is null)
+            return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
+        var differences = new List<string>();
+        if (ovs.Bridge.Length > 0 && ovs.Bridge != bridge)
+            differences.Add($"its port is on bridge {bridge}");
+        if (port.Fault is { } fault)
+            differences.Add($"Open vSwitch's port {port.Name} is broken: {fault}");
+        var vlans = UserPortShape.VlansOf(ovs.ToPort(bridge, there[bridge].IsUserspace));
+        if (port.Vlans != vlans)
+            differences.Add($"its port has {UserPortShape.Words(port.Vlans)} instead of {UserPortShape.Words(vlans)}");
+        var noted = cache is null ? null : await cache.ReadAsync(attachment);
+        var hasInterface = noted?.Function is not { NetDevice: null };
+        if (hasInterface)
+            LinkComparison.Compare(await kernel.InspectAsync(attachment, sandbox, cancellationToken), request, differences);
+        if (differences.Count > 0)
+            return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
+        return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
+    }
+
+    public async Task<CniError?> StatusAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        if (readiness() is { IsReady: false } now)
+            return CniErrors.NotAvailable(now.Reason, request.Correlation);
+        if ((await _places.FindAsync(request, cancellationToken)).Error is { } error)
+            return CniErrors.NotAvailable(error.Message, request.Correlation);
+        return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
+    }
+
+    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        if (ipam is not null && request.Configuration.LeasesLate)
+        {
+            pending.Detach(request.Attachment!.Value);
+            if (await ipam.ForwardPlainAsync(cancellationToken) is { } refusal)
+                return refusal;
+            ipam = null;
+        }
+        CarryOnDetaching(request);
+        return await detacher.DelAsync(request, cancellationToken) ?? await DeleteForeignAsync(request, sandbox, cancellationToken)
+            ?? (ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken));
+    }
+
+    /// <summary>
+    /// Lets a detachment that could not go on without the pod's namespace use this request's. A virtual function stays in the namespace when the agent
+    /// dies, and the next agent has no way into it.
+    /// </summary>
+    private void CarryOnDetaching(CniRequest request)
+    {
+        if (Detaching(request) is { Retries: > 0 } port)
+            host.Tell(Port.Id(request.Attachment!.Value), new Port.Command.Retry(port.Attempt), request.Correlation);
+    }
+
+    /// <summary>Removes what ovs-cni has made for the attachment, and its cache file.</summary>
+    private async Task<CniError?> DeleteForeignAsync(CniRequest request, Sandbox? sandbox, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        var noted = cache is null ? null : await cache.ReadAsync(attachment);
+        try
+        {
+            var representor = noted?.Function is { } function ? await RepresentorOfAsync(function, cancellationToken) : null;
+            var name = await bridges.RemoveForeignAsync(
+                noted?.Database ?? request.Configuration.Ovs!.Database, request.NetNsPath, attachment.IfName, representor, cancellationToken);
+            if (InterfaceName.TryParse(name, CultureInfo.InvariantCulture, out var device))
+            {
+                if (noted?.Function is null)
+                    await kernel.DeleteForeignLinkAsync(device, cancellationToken);
+                log.Info($"{attachment}: port {name}, which ovs-cni had made, was removed");
+            }
+            if (noted?.Function is { NetDevice: not null } lent)
+            {
+                await kernel.ReturnFunctionAsync(
+                    new LentFunction(attachment, lent, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true }, sandbox, cancellationToken);
+            }
+        }
+        catch (Exception e) when (e is SwitchException or KernelException)
+        {
+            // Without a note nothing was attached there: an ADD that failed is followed by a DEL, which must succeed.
+            if (noted is not null)
+                return CniErrors.TryAgainLater($"the port that ovs-cni made for {attachment} can't be removed: {e.Message}", request.Correlation);
+        }
+        if (cache is not null)
+            await cache.DeleteAsync(attachment);
+        return null;
+    }
+
+    public async Task CollectedAsync(IEnumerable<AttachmentId> attachments)
+    {
+        if (cache is null)
+            return;
+        foreach (var attachment in attachments)
+            await cache.DeleteAsync(attachment);
+    }
+
+    /// <summary>Without ovs-cni, nobody else removes what a reboot has left of its ports. A failure is no reason to refuse the pod.</summary>
+    private async Task RemoveBrokenAsync(string database, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await bridges.RemoveBrokenForeignAsync(database, cancellationToken);
+        }
+        catch (SwitchException e)
+        {
+            log.Warn($"ports that ovs-cni has left can't be removed: {e.Message}");
+        }
+    }
+
+    /// <summary>The state of an attachment whose virtual function is being returned; null if it is not.</summary>
+    private PortState? Detaching(CniRequest request) =>
+        fold.State.Ports.GetValueOrDefault(request.Attachment!.Value) is { Stage: PortStage.Unplumbing, Request.UserBridge.Function: not null } port
+            ? port
+            : null;
+
+    private async Task FinishDetachingAsync(CniRequest request)
+    {
+        CarryOnDetaching(request);
+        if (Detaching(request) is not null)
+            await host.AskPortAsync(request, new Port.Command.Detach(request.Attachment!.Value, "ADD came again"));
+    }
+
+    private async Task<InterfaceName?> RepresentorOfAsync(VirtualFunction function, CancellationToken cancellationToken) =>
+        await kernel.FindFunctionAsync(function.Address, cancellationToken) switch
+        {
+            FunctionLookup.Found found => found.Representor,
+            FunctionLookup.Away away => away.Representor,
+            _ => null,
+        };
+
+    private PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, OvsPlace place)
+    {
+        var attachment = request.Attachment!.Value;
+        var configuration = request.Configuration;
+        return new PortEvent.AttachmentRequested(
+            attachment,
+            configuration.Network,
+            configuration.Digest,
+            sandbox.Ref,
+            place.Representor ?? HostInterfaceName.Of(attachment),
+            configuration.Mac ?? place.Port.Function?.Mac ?? HostInterfaceName.MacOf(attachment),
+            configuration.MtuBytes > 0 ? configuration.MtuBytes : place.Port.Function?.MtuBytes ?? DefaultMtuBytes,
+            request.Args.Pod,
+            Bridge.Id(settings().Bridge),
+            Pools: [],
+            RequestedAddresses: [],
+            configuration.Ipam?.Type,
+            DelegatedAddresses: [],
+            Routes: [],
+            Attempt: 0,
+            settings().BootId,
+            UserBridgePort.Elsewhere,
+            UserBridge: place.Port);
+    }
+
+    private static async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
+        PortEvent.AttachmentRequested wanted, CniRequest request, IpamRounds ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
+    {
+        var (result, error) = await ipam.LeaseAsync(turn, cancellationToken);
+        if (result is null)
+            return (null, error);
+        var (addresses, routes) = IpamRounds.Shape(result);
+        return (wanted with
+        {
+            // A virtual function keeps the MAC that its card knows, as with ovs-cni.
+            Mac = request.Configuration.Mac ?? (addresses.IsEmpty || wanted.UserBridge!.Function is not null ? wanted.Mac : OvsMac.Of(addresses[0].Address)),
+            DelegatedAddresses = addresses,
+            Routes = routes,
+            Delegated = new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns),
+        }, null);
+    }
+
+    /// <summary>
+    /// Gives the interface the addresses that the plugin gets by it. If the agent dies before they are journalled, the runtime's next ADD asks again.
+    /// </summary>
+    private async Task<(CniResult? Result, CniError? Error)> LeaseLateAsync(
+        PortState port, CniRequest request, Sandbox sandbox, IpamRounds ipam, CancellationToken cancellationToken)
+    {
+        var attachment = request.Attachment!.Value;
+        var outcome = await ipam.ForwardAsync(cancellationToken);
+        var error = (outcome as IpamOutcome.Failed)?.Error;
+        if (outcome is IpamOutcome.Leased { Result: var result })
+        {
+            var (addresses, routes) = IpamRounds.Shape(result);
+            var lease = new LateLease(addresses, routes, new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns));
+            var link = Plumbing.LinkOf(port with { Request = port.Request! with { DelegatedAddresses = addresses, Routes = routes } });
+            try
+            {
+                await kernel.AttachAsync(link, sandbox, cancellationToken);
+                await kernel.AnnounceAsync(link, sandbox, cancellationToken);
+                var answer = await host.AskPortAsync(request, new RecordLease(port.Attempt, lease));
+                if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+                    return (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
+                error = CniErrors.TryAgainLater($"the addresses of {attachment} can't be journalled: {answer}", request.Correlation);
+            }
+            catch (KernelException e)
+            {
+                error = CniErrors.InputOutput($"giving {attachment} its addresses", e.Message, request.Correlation);
+            }
+            await ipam.UndoAsync(cancellationToken);
+        }
+        await host.AskPortAsync(request, new Port.Command.Detach(attachment, "the IPAM plugin gave no usable address"));
+        return (null, error);
+    }
+
+    /// <summary>Repairs port and link, and says what is wrong with them nevertheless.</summary>
+    /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
+    private async Task<string?> FaultOfAsync(PortState port, CancellationToken cancellationToken)
+    {
+        if (await reconciler.RepairAsync(port, cancellationToken) is { } fault)
+            return fault;
+        if (await links.RepairAsync([port], cancellationToken) is { } failure)
+            return $"{port.Request!.HostInterface} can't be checked: {failure}";
+        using var deadline = new CancellationTokenSource(CheckWithin, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            await bridges.WhenUpAsync(
+                port.Request!.UserBridge!.Database, port.Request.HostInterface, UserBridgePlumber.NeedsLink(port.Request.UserBridge), either.Token);
+            return null;
+        }
+        catch (SwitchException e) when (!e.IsTransient)
+        {
+            return $"Open vSwitch's port {port.Request!.HostInterface} is broken: {e.Message}";
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return $"the link of {port.Request!.HostInterface} is down in Open vSwitch";
+        }
+    }
+}

@@ -1,0 +1,14 @@
+using System.Text.RegularExpressions;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>Which texts name a PCI device, as the kernel writes them in sysfs.</summary>
+internal static partial class PciAddressRule
+{
+    public const string Text = "a virtual function's PCI address like 0000:03:00.5";
+
+    [GeneratedRegex("^[0-9a-f]{4,8}:[0-9a-f]{2}:[01][0-9a-f]\\.[0-7]\\z")]
+    private static partial Regex Address();
+
+    public static bool Holds(string text) => Address().IsMatch(text);
+}

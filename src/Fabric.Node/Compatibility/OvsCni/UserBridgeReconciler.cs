@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+
+namespace Fabric.Node.Compatibility.OvsCni;
+
+/// <summary>Keeps the pods' ports on bridges that are not Fabric's as their attachments need them.</summary>
+/// <remarks>
+/// Lives on the event loop. It acts when Open vSwitch's database reports a change, so it also repairs what a restart of Open vSwitch has lost. An
+/// event of the port says what was found. <see cref="LinkKeeper"/> does the same for the links. A port whose device is gone is not made again: its pod is
+/// gone, and somebody has cleaned up after it.
+/// </remarks>
+public sealed class UserBridgeReconciler : IAgentPart
+{
+    private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whoever deletes a pod's network, as ovs-cni does, deletes the port first and the device a moment later.</summary>
+    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
+
+    private readonly IUserBridges _bridges;
+    private readonly NodeFold _fold;
+    private readonly IEntityHost _host;
+    private readonly TimeProvider _time;
+    private readonly AgentLog _log;
+    private readonly AsyncSignal _wake = new();
+    private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
+
+    /// <summary>Whose ports somebody had deleted before they were made again.</summary>
+    private readonly HashSet<AttachmentId> _madeAgain = [];
+
+    public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+    {
+        (_bridges, _fold, _host, _time, _log) = (bridges, fold, host, time, log);
+        bridges.Changed = _wake.Set;
+    }
+
+    /// <summary>The port that an attachment's state asks for.</summary>
+    public static WantedUserPort WantedOf(PortState port)
+    {
+        var request = port.Request!;
+        return new WantedUserPort(request.HostInterface, request.Attachment, request.Sandbox.Path, request.UserBridge!,
+            () => new PortRecord(request, [], UserBridgePort.NoOfPort).Encode());
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        // After a downgrade and an upgrade the state comes from a snapshot of a release that does not know these ports. Their own streams do.
+        var lost = _fold.State.Ports
+            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.Elsewhere.Network).Select(p => p.Key).ToArray();
+        foreach (var attachment in lost)
+            _host.Tell(Port.Id(attachment), new RepeatPlace(_fold.State.Ports[attachment].Attempt), CorrelationId.None);
+        var isKept = lost.Length == 0;
+        while (true)
+        {
+            foreach (var database in _bridges.Databases.Union(Wanted().Select(p => p.Request!.UserBridge!.Database)))
+                isKept &= await KeepAsync(database, cancellationToken);
+            await _wake.WaitAsync(isKept ? RepeatAfter : RetryAfter, _time, cancellationToken);
+            await Task.Delay(SettleFor, _time, cancellationToken);
+            _madeAgain.IntersectWith(_fold.State.Ports.Keys);
+            isKept = true;
+        }
+    }
+
+    /// <summary>Repairs this port.</summary>
+    /// <returns>Why it could not be repaired; else null.</returns>
+    /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
+    public async Task<string?> RepairAsync(PortState port, CancellationToken cancellationToken)
+    {
+        var device = port.Request!.HostInterface;
+        return (await _bridges.FindGoneAsync([device], cancellationToken)).IsEmpty
+            ? Record(await _bridges.KeepAsync(port.Request.UserBridge!.Database, () => [WantedOf(port)], cancellationToken))
+                .Select(r => r.Fault).OfType<string>().FirstOrDefault()
+            : $"{device} and the pod's interface are gone";
+    }
+
+    private IEnumerable<PortState> Wanted() =>
+        _fold.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null });
+
+    private IEnumerable<PortState> Wanted(string database) => Wanted().Where(p => p.Request!.UserBridge!.Database == database);
+
+    /// <summary>Ends attachments whose device is gone and whose port somebody has deleted. Where the port is left, a DEL may still come.</summary>
+    private async Task ForgetAsync(string database, ImmutableSortedSet<InterfaceName> gone, CancellationToken cancellationToken)
+    {
+        if (gone.IsEmpty)
+            return;
+        var left = (await _bridges.ReadAsync(database, cancellationToken)).Values.SelectMany(b => b.Devices).ToHashSet(StringComparer.Ordinal);
+        foreach (var request in Wanted(database).Select(p => p.Request!)
+            .Where(r => gone.Contains(r.HostInterface) && (!left.Contains(r.HostInterface.Value) || _madeAgain.Contains(r.Attachment))))
+        {
+            _host.Tell(Port.Id(request.Attachment),
+                new Port.Command.Detach(request.Attachment, "its device is gone, and somebody has deleted its port"), CorrelationId.None);
+        }
+    }
+
+    /// <returns>False if something is left to repair.</returns>
+    private async Task<bool> KeepAsync(string database, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A port that a crash or another version has left. One that is being attached or detached is its driver call's.
+            await _bridges.RemoveAsync(database, _fold.State.Ports.ContainsKey, cancellationToken);
+            var gone = await _bridges.FindGoneAsync([.. Wanted(database).Select(p => p.Request!.HostInterface)], cancellationToken);
+            await ForgetAsync(database, gone, cancellationToken);
+            var repairs = Record(await _bridges.KeepAsync(
+                database, () => [.. Wanted(database).Where(p => !gone.Contains(p.Request!.HostInterface)).Select(WantedOf)], cancellationToken));
+            Report(database, repairs.Select(r => r.Fault).OfType<string>().FirstOrDefault());
+            return repairs.All(r => r.Fault is null);
+        }
+        catch (SwitchException e)
+        {
+            Report(database, e.Message);
+            return false;
+        }
+    }
+
+    private ImmutableArray<UserPortRepair> Record(ImmutableArray<UserPortRepair> repairs)
+    {
+        foreach (var repair in repairs.Where(r => r.Fault is null))
+        {
+            if (repair.IsMade)
+                _madeAgain.Add(repair.Attachment);
+            _log.Warn($"the port of {repair.Attachment} was repaired: {string.Join(", ", repair.Findings)}");
+            _host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);
+        }
+        return repairs;
+    }
+
+    /// <summary>Logs a fault once, until it is over.</summary>
+    private void Report(string database, string? fault)
+    {
+        if (fault is not null && fault != _faults.GetValueOrDefault(database))
+            _log.Warn($"pods' ports on other bridges can't be kept; trying again: {fault}");
+        if (fault is null)
+            _faults.Remove(database);
+        else
+            _faults[database] = fault;
+    }
+}

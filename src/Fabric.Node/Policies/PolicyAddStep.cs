@@ -1,0 +1,13 @@
+using Fabric.Node.CniServer;
+using Fabric.Node.CniSpec;
+
+namespace Fabric.Node.Policies;
+
+/// <summary>Delays an ADD until the pod's policies are journalled.</summary>
+internal sealed class PolicyAddStep(PolicyFollower policies) : IAddStep
+{
+    public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) =>
+        request.Args.Pod is { } pod && await policies.PrepareAsync(pod, cancellationToken) is { } reason
+            ? CniErrors.TryAgainLater(reason, request.Correlation)
+            : null;
+}
