@@ -116,7 +116,7 @@ public sealed partial class SqliteNodeJournal
         return ValueTask.FromResult(Read(read));
     }
 
-    private T Read<T>(Func<JournalReader, T> read)
+    internal T Read<T>(Func<JournalReader, T> read)
     {
         using var rented = Rent();
         return read(rented.Reader);
@@ -124,41 +124,16 @@ public sealed partial class SqliteNodeJournal
 
     private RentedReader Rent()
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
         var holdsWriterOff = BeginReading();
-        JournalReader? reader = null;
         try
         {
-            if (!_readers.TryTake(out reader))
-                reader = new JournalReader(JournalFile.OpenReader(_path));
-            reader.Begin();
-            return new RentedReader(this, reader, holdsWriterOff);
+            return new RentedReader(this, _readers.Take(), holdsWriterOff);
         }
         catch
         {
-            reader?.Dispose();
             if (holdsWriterOff)
                 EndReading();
             throw;
-        }
-    }
-
-    // A reader that has failed is not used again: its connection may be what failed.
-    private void Return(JournalReader reader)
-    {
-        try
-        {
-            reader.ByStream.Reset();
-            reader.ByOrdering.Reset();
-            reader.End();
-            if (_readers.Count < MostIdleReaders && Volatile.Read(ref _disposed) == 0)
-                _readers.Add(reader);
-            else
-                reader.Dispose();
-        }
-        catch (JournalException)
-        {
-            reader.Dispose();
         }
     }
 
@@ -168,7 +143,7 @@ public sealed partial class SqliteNodeJournal
 
         public void Dispose()
         {
-            owner.Return(Reader);
+            owner._readers.Return(Reader);
             if (holdsWriterOff)
                 owner.EndReading();
         }

@@ -24,7 +24,7 @@ public sealed partial class SqliteNodeJournal
         }
         catch (Exception e) when (IsOfDisk(e) && new FileInfo(journal._path) is { Exists: true, Length: > 0 })
         {
-            journal._readers.Add(new JournalReader(JournalFile.OpenReader(journal._path)));
+            journal._readers.Open();
             journal._fault = e.Message;
         }
         return journal;
@@ -40,8 +40,7 @@ public sealed partial class SqliteNodeJournal
             // SQLite reads such a file in ways that do not bear a writer, and those who are reading must end first.
             if (_readings > 0)
                 return _fault;
-            while (_readers.TryTake(out var reader))
-                reader.Dispose();
+            _readers.CloseIdle();
             try
             {
                 _beforeWriting();

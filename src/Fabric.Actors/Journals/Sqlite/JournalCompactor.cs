@@ -2,7 +2,8 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-public sealed partial class SqliteNodeJournal
+/// <summary>Deletes what a journal no longer needs, in steps that do not delay appends for long.</summary>
+internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQueue writes)
 {
     // Small enough that an append waits a few milliseconds at most.
     private const int EventsPerStep = 250;
@@ -13,7 +14,7 @@ public sealed partial class SqliteNodeJournal
 
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken)
     {
-        while (await OnWriterAsync(w => w.Prune(stream, throughSequenceNr, EventsPerStep), cancellationToken))
+        while (await writes.RunAsync(w => w.Prune(stream, throughSequenceNr, EventsPerStep), cancellationToken))
         {
         }
     }
@@ -22,15 +23,15 @@ public sealed partial class SqliteNodeJournal
         IReadOnlySet<long>? liveTexts, DateTimeOffset now, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(retention);
-        var before = Read(r => r.SizeBytes);
+        var before = journal.Read(r => r.SizeBytes);
         var tally = await DropEventsAsync(retention, foldedOrdering, now, cancellationToken);
-        await OnWriterAsync(w => w.DropFoldSnapshots(), cancellationToken);
-        await OnWriterAsync(w => w.NoteCompaction(retention, now), cancellationToken);
+        await writes.RunAsync(w => w.DropFoldSnapshots(), cancellationToken);
+        await writes.RunAsync(w => w.NoteCompaction(retention, now), cancellationToken);
         var texts = liveTexts is null ? 0 : await DropTextsAsync(liveTexts, cancellationToken);
-        while (await OnWriterAsync(w => w.Vacuum(PagesPerStep), cancellationToken))
+        while (await writes.RunAsync(w => w.Vacuum(PagesPerStep), cancellationToken))
         {
         }
-        var (first, after) = Read(r => (r.FirstOrdering, r.SizeBytes));
+        var (first, after) = journal.Read(r => (r.FirstOrdering, r.SizeBytes));
         return new CompactionReport(tally.Dropped, texts, first, tally.Held, tally.HeldBy, before, after);
     }
 
@@ -38,12 +39,12 @@ public sealed partial class SqliteNodeJournal
     private async Task<Tally> DropEventsAsync(
         Retention retention, long folded, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        var tally = new Tally { Size = Read(r => r.UsedBytes) };
+        var tally = new Tally { Size = journal.Read(r => r.UsedBytes) };
         var oldest = now - retention.Age;
         for (var after = 0L; ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var candidates = Read(r => r.Candidates(after, EventsPerStep));
+            var candidates = journal.Read(r => r.Candidates(after, EventsPerStep));
             var drop = new List<long>();
             var finished = candidates.Count < EventsPerStep;
             foreach (var candidate in candidates)
@@ -65,7 +66,7 @@ public sealed partial class SqliteNodeJournal
                 }
             }
             if (drop.Count > 0)
-                await OnWriterAsync(w => w.DropEvents(drop), cancellationToken);
+                await writes.RunAsync(w => w.DropEvents(drop), cancellationToken);
             tally.Dropped += drop.Count;
             if (finished)
                 return tally;
@@ -76,20 +77,20 @@ public sealed partial class SqliteNodeJournal
     {
         tally.Held++;
         if (candidate.Ordering <= folded)
-            tally.HeldBy ??= Read(r => r.Rows.StreamOf(candidate.Pid));
+            tally.HeldBy ??= journal.Read(r => r.Rows.StreamOf(candidate.Pid));
     }
 
     private async Task<long> DropTextsAsync(IReadOnlySet<long> live, CancellationToken cancellationToken)
     {
-        var before = Read(r => r.FirstOrdering is > 0 and var first ? first : r.LastOrdering + 1);
+        var before = journal.Read(r => r.FirstOrdering is > 0 and var first ? first : r.LastOrdering + 1);
         var dropped = 0L;
         for (var after = long.MinValue; ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var stale = Read(r => r.StaleTexts(after, before, EventsPerStep));
+            var stale = journal.Read(r => r.StaleTexts(after, before, EventsPerStep));
             var dead = stale.FindAll(id => !live.Contains(id));
             if (dead.Count > 0)
-                dropped += await OnWriterAsync(w => w.DropTexts(dead, before), cancellationToken);
+                dropped += await writes.RunAsync(w => w.DropTexts(dead, before), cancellationToken);
             if (stale.Count < EventsPerStep)
                 return dropped;
             after = stale[^1];
