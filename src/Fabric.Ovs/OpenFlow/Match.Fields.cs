@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 
 namespace Fabric.Ovs.OpenFlow;
 
@@ -176,13 +175,7 @@ public sealed partial class Match
 
     private Match Prefix(OxmField field, IPAddress address, int prefix)
     {
-        ArgumentNullException.ThrowIfNull(address);
-        var wanted = field.Bits == 32 ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
-        if (address.AddressFamily != wanted)
-            throw new ArgumentException($"{field} takes no address of family {address.AddressFamily}");
-        ArgumentOutOfRangeException.ThrowIfNegative(prefix);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(prefix, field.Bits);
-        var mask = field.FullMask & ~Bits128.Ones(field.Bits - prefix);
+        var mask = FieldMasks.OfPrefix(field, address, prefix);
         return Require(field, FieldText.ToNumber(address) & mask, mask);
     }
 }

@@ -130,27 +130,12 @@ public sealed partial class Match : IEquatable<Match>
     /// <summary>Adds OXM entries of unknown fields, as received.</summary>
     internal Match WithOpaque(ReadOnlySpan<byte> oxm) => new(Fields, Opaque + Convert.ToHexStringLower(oxm));
 
-    private Match Require(OxmField field, Bits128 value, Bits128? bits = null)
-    {
-        ArgumentNullException.ThrowIfNull(field);
-        var mask = bits ?? field.FullMask;
-        if (((value | mask) & ~field.FullMask) != Bits128.None)
-            throw new ArgumentException($"{value}/{mask} has bits outside of {field}", nameof(value));
-        if (mask != field.FullMask && mask != Bits128.None && !field.Maskable)
-            throw new ArgumentException($"{field} takes no mask", nameof(mask));
-        return Put(field, value, mask);
-    }
+    private Match Require(OxmField field, Bits128 value, Bits128? bits = null) => Put(field, value, FieldMasks.Checked(field, value, bits));
 
     private Match Require(Subfield subfield, Bits128 value)
     {
-        var field = subfield.Field;
-        var mask = Bits128.Ones(subfield.Bits) << subfield.Offset;
-        var shifted = value << subfield.Offset;
-        if ((shifted & ~mask) != Bits128.None || shifted >> subfield.Offset != value)
-            throw new ArgumentException($"{value} does not fit into {subfield}", nameof(value));
-        return Find(field) is { } old
-            ? Require(field, (old.ValueBits & ~mask) | shifted, old.MaskBits | mask)
-            : Require(field, shifted, mask);
+        var (field, (shifted, mask)) = (subfield.Field, FieldMasks.Place(subfield, value));
+        return Find(field) is { } old ? Require(field, (old.ValueBits & ~mask) | shifted, old.MaskBits | mask) : Require(field, shifted, mask);
     }
 
     /// <summary>Like <see cref="With(OxmField, UInt128, UInt128)"/> for values that came from the switch.</summary>

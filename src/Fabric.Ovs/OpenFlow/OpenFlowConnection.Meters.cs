@@ -9,7 +9,7 @@ public sealed partial class OpenFlowConnection
     public async Task<uint> CountPossibleMetersAsync(CancellationToken cancellationToken = default)
     {
         uint most = 0;
-        await RequestAsync(
+        await _channel.RequestAsync(
             "read meter features", MessageWriter.MeterFeaturesRequest,
             (type, body) => ReadMultipart(type, MultipartType.MeterFeatures, body, part => most = new WireReader(part).U32()),
             cancellationToken).ConfigureAwait(false);
@@ -20,7 +20,7 @@ public sealed partial class OpenFlowConnection
     public async Task<IReadOnlyList<Meter>> DumpMetersAsync(CancellationToken cancellationToken = default)
     {
         var meters = new List<Meter>();
-        await RequestAsync(
+        await _channel.RequestAsync(
             "dump meters", MessageWriter.MeterDescRequest,
             (type, body) => ReadMultipart(type, MultipartType.MeterDesc, body, part => Meter.Read(part, meters)),
             cancellationToken).ConfigureAwait(false);

@@ -3,9 +3,6 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>The requests.</summary>
 public sealed partial class OpenFlowConnection
 {
-    // A message has a 16-bit length; that of a bundle has 40 bytes around the buckets of a group.
-    private const int MostBucketBytes = ushort.MaxValue - 40;
-
     /// <summary>
     /// Applies all changes in order, or none: either every change is in effect when the task completes, or it fails
     /// and nothing was changed. Packets see all of them at once. Deletions alone are an exception, see the remarks.
@@ -30,44 +27,7 @@ public sealed partial class OpenFlowConnection
     {
         ArgumentNullException.ThrowIfNull(mods);
         if (mods.Count == 0) return;
-        // Before anything is sent. With a length that has lost its upper bits, Open vSwitch would take a part of the group for the whole.
-        foreach (var mod in mods.OfType<GroupMod>())
-        {
-            if (mod.MeasureBuckets() > MostBucketBytes)
-            {
-                throw new ArgumentException(
-                    $"the {mod.Group.Buckets.Length} buckets of group {mod.Group.Id} have more than {MostBucketBytes} bytes", nameof(mods));
-            }
-        }
-
-        var bundle = Interlocked.Increment(ref _nextBundle);
-        var first = TakeXids(mods.Count + 3);
-        BridgeChange? ModAt(int place) => place >= 1 && place <= mods.Count ? mods[place - 1] : null;
-        var commits = mods.All(static mod => mod.IsDeletion);
-        var filling = BundleMessages(mods, bundle, first, commits);
-        if (commits)
-        {
-            var whole = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
-            await SendAndWaitAsync(filling, whole, "bundle", cancellationToken).ConfigureAwait(false);
-            return;
-        }
-
-        var fill = new SimpleRequest(first, mods.Count + 2, "bundle", ModAt, BundleReply(BundleControl.CloseReply));
-        try
-        {
-            await SendAndWaitAsync(filling, fill, "bundle", cancellationToken).ConfigureAwait(false);
-        }
-        catch
-        {
-            Discard(bundle);
-            throw;
-        }
-
-        // If the commit refuses a change, the error has the xid of that change. So this request owns those xids as well.
-        var commit = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
-        var message = new WireWriter(64);
-        MessageWriter.Bundle(message, BundleControl.CommitRequest, bundle, first + (uint)mods.Count + 2);
-        await SendAndWaitAsync([message], commit, "bundle commit", cancellationToken).ConfigureAwait(false);
+        await new BundleTransaction(_channel, Interlocked.Increment(ref _nextBundle), mods).ApplyAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -79,22 +39,22 @@ public sealed partial class OpenFlowConnection
     {
         ArgumentNullException.ThrowIfNull(mods);
         if (mods.Count == 0) return;
-        var first = TakeXids(mods.Count + 1);
+        var first = _channel.TakeXids(mods.Count + 1);
         var message = new WireWriter(64 + 160 * mods.Count);
         for (var i = 0; i < mods.Count; i++) MessageWriter.FlowMod(message, mods[i], first + (uint)i);
         MessageWriter.Empty(message, MessageType.BarrierRequest, first + (uint)mods.Count);
         var request = new SimpleRequest(
             first, mods.Count + 1, "flow_mod", place => place < mods.Count ? mods[place] : null, BarrierReply);
-        await SendAndWaitAsync([message], request, "flow_mod", cancellationToken).ConfigureAwait(false);
+        await _channel.SendAndWaitAsync([message], request, "flow_mod", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until the switch has finished everything sent before.</summary>
-    public Task BarrierAsync(CancellationToken cancellationToken = default) => RequestAsync(
+    public Task BarrierAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
         "barrier", static (w, xid) => MessageWriter.Empty(w, MessageType.BarrierRequest, xid), BarrierReply,
         cancellationToken);
 
     /// <summary>Checks that the switch answers.</summary>
-    public Task EchoAsync(CancellationToken cancellationToken = default) => RequestAsync(
+    public Task EchoAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
         "echo", (w, xid) => MessageWriter.Empty(w, MessageType.EchoRequest, xid),
         static (type, _) => type == MessageType.EchoReply, cancellationToken);
 
@@ -111,7 +71,7 @@ public sealed partial class OpenFlowConnection
         FlowFilter? filter = null, CancellationToken cancellationToken = default)
     {
         var flows = new List<FlowStatistics>();
-        await RequestAsync(
+        await _channel.RequestAsync(
             "dump flows", (w, xid) => MessageWriter.FlowDescRequest(w, filter ?? FlowFilter.All, xid),
             (type, body) => ReadMultipart(
                 type, MultipartType.FlowDesc, body, part => ReplyReader.ReadFlows(part, flows)),
@@ -123,7 +83,7 @@ public sealed partial class OpenFlowConnection
     public async Task<IReadOnlyList<PortDescription>> DumpPortsAsync(CancellationToken cancellationToken = default)
     {
         var ports = new List<PortDescription>();
-        await RequestAsync(
+        await _channel.RequestAsync(
             "dump ports", MessageWriter.PortDescRequest,
             (type, body) => ReadMultipart(
                 type, MultipartType.PortDesc, body, part => ReplyReader.ReadPorts(part, ports)),
@@ -146,9 +106,6 @@ public sealed partial class OpenFlowConnection
 
     private static bool BarrierReply(MessageType type, ReadOnlySpan<byte> body) => type == MessageType.BarrierReply;
 
-    private static SimpleRequest.Read BundleReply(BundleControl wanted) => (type, body) =>
-        type == MessageType.BundleControl && body.Length >= 6 && (BundleControl)((body[4] << 8) | body[5]) == wanted;
-
     private static bool ReadMultipart(
         MessageType type, MultipartType wanted, ReadOnlySpan<byte> body, Action<ReadOnlySpan<byte>> read)
     {
@@ -161,67 +118,15 @@ public sealed partial class OpenFlowConnection
         return !more;
     }
 
-    private Task RequestAsync(
-        string operation, Action<WireWriter, uint> write, SimpleRequest.Read read, CancellationToken cancellationToken)
-    {
-        var xid = TakeXids(1);
-        var message = new WireWriter(256);
-        write(message, xid);
-        var request = new SimpleRequest(xid, 1, operation, null, read);
-        return SendAndWaitAsync([message], request, operation, cancellationToken);
-    }
-
     private Task WithBarrierAsync(
         string operation, Action<WireWriter, uint> write, CancellationToken cancellationToken)
     {
-        var xid = TakeXids(2);
+        var xid = _channel.TakeXids(2);
         var message = new WireWriter(256);
         write(message, xid);
         MessageWriter.Empty(message, MessageType.BarrierRequest, xid + 1);
         var request = new SimpleRequest(xid, 2, operation, null, BarrierReply);
-        return SendAndWaitAsync([message], request, operation, cancellationToken);
-    }
-
-    /// <summary>
-    /// The messages of a bundle, in parts: the next part is encoded while the switch reads one, and no part is large.
-    /// </summary>
-    private static IEnumerable<WireWriter> BundleMessages(IReadOnlyList<BridgeChange> mods, uint bundle, uint first, bool commits)
-    {
-        const int partLength = 256;
-        for (var start = 0; start < mods.Count; start += partLength)
-        {
-            var end = Math.Min(start + partLength, mods.Count);
-            var part = new WireWriter(64 + 192 * (end - start));
-            if (start == 0) MessageWriter.Bundle(part, BundleControl.OpenRequest, bundle, first);
-            for (var i = start; i < end; i++) MessageWriter.BundleAdd(part, bundle, mods[i], first + 1 + (uint)i);
-            var closeXid = first + 1 + (uint)mods.Count;
-            if (end == mods.Count) MessageWriter.Bundle(part, BundleControl.CloseRequest, bundle, closeXid);
-            if (end == mods.Count && commits) MessageWriter.Bundle(part, BundleControl.CommitRequest, bundle, closeXid + 1);
-            yield return part;
-        }
-    }
-
-    private async Task SendAndWaitAsync(
-        IEnumerable<WireWriter> messages, SimpleRequest request, string operation, CancellationToken cancellationToken)
-    {
-        Register(request);
-        var sending = SendAllAsync(messages, cancellationToken);
-        await WaitAsync(Task.WhenAll(sending, request.Done), operation, request, cancellationToken)
-            .ConfigureAwait(false);
-    }
-
-    private async Task SendAllAsync(IEnumerable<WireWriter> messages, CancellationToken cancellationToken)
-    {
-        foreach (var message in messages) await SendAsync(message, cancellationToken).ConfigureAwait(false);
-    }
-
-    /// <summary>Drops a bundle that will not be committed; otherwise the switch keeps it until it ages out.</summary>
-    private void Discard(uint bundle)
-    {
-        var xid = TakeXids(1);
-        var message = new WireWriter(64);
-        MessageWriter.Bundle(message, BundleControl.DiscardRequest, bundle, xid);
-        SendInBackground(message);
+        return _channel.SendAndWaitAsync([message], request, operation, cancellationToken);
     }
 
     private const uint AllGroups = 0xfffffffc;
@@ -237,7 +142,7 @@ public sealed partial class OpenFlowConnection
     private async Task<IReadOnlyList<GroupDescription>> DumpGroupsAsync(uint group, CancellationToken cancellationToken)
     {
         var groups = new List<GroupDescription>();
-        await RequestAsync(
+        await _channel.RequestAsync(
             "dump groups", (w, xid) => MessageWriter.GroupDescRequest(w, group, xid),
             (type, body) => ReadMultipart(type, MultipartType.GroupDesc, body, part => GroupReader.Read(part, groups)),
             cancellationToken).ConfigureAwait(false);
@@ -269,7 +174,7 @@ public sealed partial class OpenFlowConnection
         if (Interlocked.Exchange(ref _flowsChanged, changed) is not null) return;
         try
         {
-            await RequestAsync(
+            await _channel.RequestAsync(
                 "monitor flows", MessageWriter.FlowMonitorRequest,
                 static (type, body) => ReadMultipart(type, MultipartType.FlowMonitor, body, static _ => { }),
                 cancellationToken).ConfigureAwait(false);
@@ -289,15 +194,4 @@ public sealed partial class OpenFlowConnection
         var r = new WireReader(body);
         if ((MultipartType)r.U16() == MultipartType.FlowMonitor && ReplyReader.TellsOfOthers(body[8..], _unwatched)) changed();
     }
-}
-
-/// <summary>Types of OFPT_BUNDLE_CONTROL (OpenFlow 1.5.1, 7.3.9.1).</summary>
-internal enum BundleControl : ushort
-{
-    OpenRequest = 0,
-    CloseRequest = 2,
-    CloseReply = 3,
-    CommitRequest = 4,
-    CommitReply = 5,
-    DiscardRequest = 6,
 }

@@ -1,8 +1,6 @@
-using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
-using System.Threading.Channels;
 
 namespace Fabric.Ovs.Ovsdb;
 
@@ -15,41 +13,26 @@ namespace Fabric.Ovs.Ovsdb;
 /// one. Requests are answered in the order in which they were sent. While there is no connection they fail at once with
 /// <see cref="OvsdbErrorCode.NotConnected"/>; nothing is ever sent twice.
 /// </remarks>
-public sealed partial class OvsdbClient : IAsyncDisposable
+public sealed class OvsdbClient : IAsyncDisposable
 {
-    private readonly OvsdbEndpoint _endpoint;
+    private readonly OvsdbConnection _connection;
     private readonly TimeProvider _time;
     private readonly OvsdbClientOptions _options;
-    private readonly CancellationTokenSource _disposing = new();
-
-    // If it is full, the owner is behind. Callers, and the pump that reads from the server, then wait.
-    private readonly Channel<Input> _inbox = Channel.CreateBounded<Input>(
-        new BoundedChannelOptions(1024) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
-
-    private Task _owner = Task.CompletedTask;
-    private long _lastId;
-    private volatile OvsdbSchema? _schema;
-    private volatile bool _connected;
-    private volatile TaskCompletionSource<Reply<OvsdbSchema>> _ready =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private OvsdbClient(OvsdbEndpoint endpoint, string database, TimeProvider time, OvsdbClientOptions options)
     {
-        _endpoint = endpoint;
-        Database = database;
-        _time = time;
-        _options = options;
-        _backoff = options.InitialBackoff;
+        (Database, _time, _options) = (database, time, options);
+        _connection = new OvsdbConnection(endpoint, database, time, options);
     }
 
     /// <summary>The name of the database, such as <c>Open_vSwitch</c>.</summary>
     public string Database { get; }
 
     /// <summary>The schema that the server of the current or last connection gave.</summary>
-    public OvsdbSchema Schema => _schema!;
+    public OvsdbSchema Schema => _connection.Schema;
 
     /// <summary>True while requests can be sent.</summary>
-    public bool IsConnected => _connected;
+    public bool IsConnected => _connection.IsConnected;
 
     /// <summary>
     /// Connects and reads the schema. Throws <see cref="FormatException"/> for a malformed endpoint, and
@@ -65,8 +48,7 @@ public sealed partial class OvsdbClient : IAsyncDisposable
         var client = new OvsdbClient(OvsdbEndpoint.Parse(endpoint), database, time, options ?? new());
         try
         {
-            var session = await client.OpenAsync(cancellation).ConfigureAwait(false);
-            client._owner = Task.Run(() => client.RunAsync(session), CancellationToken.None);
+            await client._connection.StartAsync(cancellation).ConfigureAwait(false);
             await client.WaitConnectedAsync(cancellation)
                 .WaitAsync(client._options.ConnectTimeout, time, cancellation).ConfigureAwait(false);
             return client;
@@ -87,7 +69,7 @@ public sealed partial class OvsdbClient : IAsyncDisposable
     /// </summary>
     public async Task WaitConnectedAsync(CancellationToken cancellation)
     {
-        var ready = await _ready.Task.WaitAsync(cancellation).ConfigureAwait(false);
+        var ready = await _connection.Ready.WaitAsync(cancellation).ConfigureAwait(false);
         ready.OrThrow();
     }
 
@@ -108,7 +90,7 @@ public sealed partial class OvsdbClient : IAsyncDisposable
                     OvsdbJson.WriteOperation(writer, operation);
             },
             cancellation).ConfigureAwait(false);
-        return ReadResults(transaction, reply);
+        return OvsdbRpc.ReadResults(transaction, reply);
     }
 
     /// <summary>
@@ -118,9 +100,9 @@ public sealed partial class OvsdbClient : IAsyncDisposable
     public async Task<OvsdbMonitor> MonitorAsync(
         ImmutableArray<OvsdbMonitorTable> tables, CancellationToken cancellation = default)
     {
-        var id = string.Create(CultureInfo.InvariantCulture, $"monitor{Interlocked.Increment(ref _lastId)}");
+        var id = string.Create(CultureInfo.InvariantCulture, $"monitor{_connection.NextId()}");
         var monitor = new OvsdbMonitor(this, id, tables);
-        await PostAsync(new Input.StartMonitor(monitor), "monitor", cancellation).ConfigureAwait(false);
+        await _connection.PostAsync(new OvsdbInput.StartMonitor(monitor), "monitor", cancellation).ConfigureAwait(false);
         try
         {
             var started = await monitor.Started.Task
@@ -147,10 +129,10 @@ public sealed partial class OvsdbClient : IAsyncDisposable
     public async Task<JsonElement> CallAsync(
         string method, Action<Utf8JsonWriter> writeParameters, CancellationToken cancellation = default)
     {
-        var id = Interlocked.Increment(ref _lastId);
+        var id = _connection.NextId();
         var done = new TaskCompletionSource<Reply<JsonElement>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var message = Encode(method, id, writeParameters);
-        await PostAsync(new Input.Request(id, method, message, done), method, cancellation).ConfigureAwait(false);
+        var message = OvsdbRpc.Encode(method, id, writeParameters);
+        await _connection.PostAsync(new OvsdbInput.Request(id, method, message, done), method, cancellation).ConfigureAwait(false);
         try
         {
             var reply = await done.Task
@@ -160,7 +142,7 @@ public sealed partial class OvsdbClient : IAsyncDisposable
         catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
         {
             // If the inbox is full or closed, a late reply is ignored all the same.
-            _inbox.Writer.TryWrite(new Input.Abandon(id));
+            _connection.TryPost(new OvsdbInput.Abandon(id));
             if (exception is not TimeoutException)
                 throw;
             throw new OvsdbException(
@@ -172,95 +154,8 @@ public sealed partial class OvsdbClient : IAsyncDisposable
     }
 
     /// <summary>Closes the connection; requests under way fail with <see cref="OvsdbErrorCode.Disposed"/>.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        await _disposing.CancelAsync().ConfigureAwait(false);
-        _inbox.Writer.TryComplete();
-        await _owner.ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     internal async Task StopMonitorAsync(OvsdbMonitor monitor) =>
-        await TryPostAsync(new Input.StopMonitor(monitor)).ConfigureAwait(false);
-
-    private async Task PostAsync(Input input, string operation, CancellationToken cancellation)
-    {
-        if (!await TryPostAsync(input, cancellation).ConfigureAwait(false))
-            throw new OvsdbException(OvsdbErrorCode.NotConnected, operation, "the client was disposed");
-    }
-
-    /// <summary>False when the client has been disposed.</summary>
-    private async Task<bool> TryPostAsync(Input input, CancellationToken cancellation = default)
-    {
-        while (await _inbox.Writer.WaitToWriteAsync(cancellation).ConfigureAwait(false))
-        {
-            if (_inbox.Writer.TryWrite(input))
-                return true;
-        }
-
-        return false;
-    }
-
-    private ImmutableArray<OvsdbResult> ReadResults(OvsdbTransaction transaction, JsonElement reply)
-    {
-        var operations = transaction.Operations;
-        try
-        {
-            var results = ImmutableArray.CreateBuilder<OvsdbResult>(operations.Length);
-            var index = 0;
-            foreach (var result in reply.EnumerateArray())
-            {
-                // RFC 7047, section 4.1.3: one extra result means that every operation succeeded but the commit failed. After the first error, all
-                // results are null.
-                if (result.ValueKind is JsonValueKind.Object && result.TryGetProperty("error", out _))
-                {
-                    var text = index < operations.Length ? operations[index].ToString() : "commit";
-                    throw ReadError(result, text, index);
-                }
-
-                if (index < operations.Length)
-                    results.Add(OvsdbJson.ReadResult(result));
-                index++;
-            }
-
-            if (results.Count < operations.Length)
-                throw OvsdbJson.Malformed(reply, "list of results");
-            return results.MoveToImmutable();
-        }
-        catch (Exception exception) when (exception is FormatException or InvalidOperationException)
-        {
-            throw new OvsdbException(
-                OvsdbErrorCode.ProtocolViolation, "transact", exception.Message, inner: exception);
-        }
-    }
-
-    private static OvsdbException ReadError(JsonElement error, string operation, int? index = null)
-    {
-        if (error.ValueKind is JsonValueKind.String)
-            return OvsdbException.FromServer(error.GetString()!, "", operation, index);
-        if (error.ValueKind is not JsonValueKind.Object)
-            return OvsdbException.FromServer(error.GetRawText(), "", operation, index);
-        var name = error.TryGetProperty("error", out var first) ? first.ToString() : error.GetRawText();
-        var details = error.TryGetProperty("details", out var second) ? second.ToString() : "";
-        return OvsdbException.FromServer(name, details, operation, index);
-    }
-
-    internal static ReadOnlyMemory<byte> Encode(string method, long? id, Action<Utf8JsonWriter> writeParameters)
-    {
-        var buffer = new ArrayBufferWriter<byte>(512);
-        using (var writer = new Utf8JsonWriter(buffer, OvsdbJson.WriterOptions))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("method", method);
-            writer.WriteStartArray("params");
-            writeParameters(writer);
-            writer.WriteEndArray();
-            if (id is { } number)
-                writer.WriteNumber("id", number);
-            else
-                writer.WriteNull("id");
-            writer.WriteEndObject();
-        }
-
-        return buffer.WrittenMemory;
-    }
+        await _connection.TryPostAsync(new OvsdbInput.StopMonitor(monitor)).ConfigureAwait(false);
 }

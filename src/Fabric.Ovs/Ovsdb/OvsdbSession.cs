@@ -23,8 +23,22 @@ internal sealed class OvsdbSession : IDisposable
 
     private OvsdbSession(Socket socket) => _socket = socket;
 
-    internal static async Task<OvsdbSession> OpenAsync(OvsdbEndpoint endpoint, CancellationToken cancellation) =>
-        new(await endpoint.ConnectAsync(cancellation).ConfigureAwait(false));
+    internal static async Task<OvsdbSession> OpenAsync(OvsdbEndpoint endpoint, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        try
+        {
+            return new(await endpoint.ConnectAsync(either.Token).ConfigureAwait(false));
+        }
+        catch (Exception exception) when (
+            exception is SocketException
+            || (exception is OperationCanceledException && deadline.IsCancellationRequested))
+        {
+            throw new OvsdbException(
+                OvsdbErrorCode.NotConnected, $"connect {endpoint}", exception.Message, inner: exception);
+        }
+    }
 
     /// <summary>Queues a message. After the session's end it is dropped.</summary>
     internal void Send(ReadOnlyMemory<byte> message) => _outgoing.Writer.TryWrite(message);

@@ -86,7 +86,7 @@ public sealed class UnixctlClient(string socketPath)
     {
         var operation = string.Join(' ', [command, .. arguments]);
         using var socket = await ConnectAsync(operation, cancellation).ConfigureAwait(false);
-        var request = OvsdbClient.Encode(command, 0, writer =>
+        var request = OvsdbRpc.Encode(command, 0, writer =>
         {
             foreach (var argument in arguments) writer.WriteStringValue(argument);
         });

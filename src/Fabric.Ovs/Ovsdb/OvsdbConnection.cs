@@ -1,46 +1,82 @@
-using System.Buffers;
-using System.Net.Sockets;
 using System.Text.Json;
+using System.Threading.Channels;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <content>The owner loop: connection, requests under way and monitors. Only this loop touches these fields.</content>
-public sealed partial class OvsdbClient
+/// <summary>The owner loop of an <see cref="OvsdbClient"/>: it keeps a session open, and matches replies to requests.</summary>
+internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, TimeProvider time, OvsdbClientOptions options) : IAsyncDisposable
 {
     /// <summary>More requests than this under way at once are refused: the server has stopped answering.</summary>
     private const int MaxPending = 4096;
 
+    private readonly CancellationTokenSource _disposing = new();
+
+    // If it is full, the owner is behind. Callers, and the pump that reads from the server, then wait.
+    private readonly Channel<OvsdbInput> _inbox = Channel.CreateBounded<OvsdbInput>(new BoundedChannelOptions(1024) { SingleReader = true });
+
+    private Task _owner = Task.CompletedTask;
+    private long _lastId;
+    private volatile OvsdbSchema? _schema;
+    private volatile bool _connected;
+    private volatile TaskCompletionSource<Reply<OvsdbSchema>> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Only the loop touches the following fields.
     private readonly Dictionary<long, Pending> _pending = [];
-    private readonly List<OvsdbMonitor> _monitors = [];
     private OvsdbSession? _session;
     private Task _pumps = Task.CompletedTask;
-    private TimeSpan _backoff;
-    private MonitorMethod _monitorMethod;
+    private TimeSpan _backoff = options.InitialBackoff;
     private Task _reconnecting = Task.CompletedTask;
     private bool _heard;
     private bool _probing;
 
-    private async Task<OvsdbSession> OpenAsync(CancellationToken cancellation)
+    private OvsdbMonitors Monitors => field ??= new(database, Ask, () => _backoff = options.InitialBackoff);
+
+    public OvsdbSchema Schema => _schema!;
+
+    public bool IsConnected => _connected;
+
+    /// <summary>Completes when requests can be sent, or with the reason why they never can.</summary>
+    public Task<Reply<OvsdbSchema>> Ready => _ready.Task;
+
+    public long NextId() => Interlocked.Increment(ref _lastId);
+
+    public async Task StartAsync(CancellationToken cancellation)
     {
-        using var deadline = new CancellationTokenSource(_options.ConnectTimeout, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
-        try
+        var session = await OvsdbSession.OpenAsync(endpoint, options.ConnectTimeout, time, cancellation).ConfigureAwait(false);
+        _owner = Task.Run(() => RunAsync(session), CancellationToken.None);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _disposing.CancelAsync().ConfigureAwait(false);
+        _inbox.Writer.TryComplete();
+        await _owner.ConfigureAwait(false);
+    }
+
+    public void TryPost(OvsdbInput input) => _inbox.Writer.TryWrite(input);
+
+    public async Task PostAsync(OvsdbInput input, string operation, CancellationToken cancellation)
+    {
+        if (!await TryPostAsync(input, cancellation).ConfigureAwait(false))
+            throw new OvsdbException(OvsdbErrorCode.NotConnected, operation, "the client was disposed");
+    }
+
+    /// <summary>False when the client has been disposed.</summary>
+    public async Task<bool> TryPostAsync(OvsdbInput input, CancellationToken cancellation = default)
+    {
+        while (await _inbox.Writer.WaitToWriteAsync(cancellation).ConfigureAwait(false))
         {
-            return await OvsdbSession.OpenAsync(_endpoint, either.Token).ConfigureAwait(false);
+            if (_inbox.Writer.TryWrite(input))
+                return true;
         }
-        catch (Exception exception) when (
-            exception is SocketException
-            || (exception is OperationCanceledException && deadline.IsCancellationRequested))
-        {
-            throw new OvsdbException(
-                OvsdbErrorCode.NotConnected, $"connect {_endpoint}", exception.Message, inner: exception);
-        }
+
+        return false;
     }
 
     private async Task RunAsync(OvsdbSession first)
     {
-        using var probe = _time.CreateTimer(
-            _ => _inbox.Writer.TryWrite(new Input.Tick()), null, _options.ProbeInterval, _options.ProbeInterval);
+        using var probe = time.CreateTimer(
+            _ => _inbox.Writer.TryWrite(new OvsdbInput.Tick()), null, options.ProbeInterval, options.ProbeInterval);
         try
         {
             Attach(first);
@@ -62,35 +98,35 @@ public sealed partial class OvsdbClient
         }
     }
 
-    private void Handle(Input input)
+    private void Handle(OvsdbInput input)
     {
         switch (input)
         {
-            case Input.Request request when !_connected:
-                request.Done.TrySetResult(new(default, NotConnected(request.Method)));
+            case OvsdbInput.Request or OvsdbInput.StartMonitor when !_connected:
+                Refuse(input);
                 break;
-            case Input.Request request:
+            case OvsdbInput.Request request:
                 Send(request.Id, request.Method, request.Message, reply => request.Done.TrySetResult(reply));
                 break;
-            case Input.Abandon abandon:
+            case OvsdbInput.Abandon abandon:
                 Abandon(abandon.Id);
                 break;
-            case Input.Received received when received.Session == _session:
+            case OvsdbInput.Received received when received.Session == _session:
                 Receive(received.Message);
                 break;
-            case Input.Lost lost when lost.Session == _session:
+            case OvsdbInput.Lost lost when lost.Session == _session:
                 Lose(lost.Cause);
                 break;
-            case Input.Connected connected:
+            case OvsdbInput.Connected connected:
                 Attach(connected.Session);
                 break;
-            case Input.StartMonitor start:
-                StartMonitor(start.Monitor);
+            case OvsdbInput.StartMonitor start:
+                Monitors.Start(start.Monitor, _schema!);
                 break;
-            case Input.StopMonitor stop:
-                StopMonitor(stop.Monitor);
+            case OvsdbInput.StopMonitor stop:
+                Monitors.Stop(stop.Monitor, _connected);
                 break;
-            case Input.Tick:
+            case OvsdbInput.Tick:
                 Probe();
                 break;
         }
@@ -101,9 +137,8 @@ public sealed partial class OvsdbClient
     {
         _session = session;
         (_heard, _probing) = (true, false);
-        _monitorMethod = MonitorMethod.MonitorCondSince;
         _pumps = PumpAsync(session);
-        Ask("get_schema", writer => writer.WriteStringValue(Database), reply =>
+        Ask("get_schema", writer => writer.WriteStringValue(database), reply =>
         {
             if (reply.Failure is { } failure)
             {
@@ -116,10 +151,7 @@ public sealed partial class OvsdbClient
 
             _schema = OvsdbSchema.Read(reply.Result);
             _connected = true;
-            if (_monitors.Count == 0)
-                _backoff = _options.InitialBackoff;
-            foreach (var monitor in _monitors)
-                RequestMonitor(monitor);
+            Monitors.Resume(_schema);
             if (_ready.Task.IsCompleted)
                 _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
             _ready.TrySetResult(new(_schema, null));
@@ -129,9 +161,9 @@ public sealed partial class OvsdbClient
     private Task PumpAsync(OvsdbSession session) => Task.Run(async () =>
     {
         var cause = await session.RunAsync(
-            message => _inbox.Writer.WriteAsync(new Input.Received(session, message)), _options.MaxFrameBytes)
+            message => _inbox.Writer.WriteAsync(new OvsdbInput.Received(session, message)), options.MaxFrameBytes)
             .ConfigureAwait(false);
-        await TryPostAsync(new Input.Lost(session, cause)).ConfigureAwait(false);
+        await TryPostAsync(new OvsdbInput.Lost(session, cause)).ConfigureAwait(false);
     });
 
     private void Lose(Exception cause)
@@ -141,10 +173,9 @@ public sealed partial class OvsdbClient
         if (_ready.Task.IsCompleted)
             _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
         FailPending(OvsdbErrorCode.ConnectionLost, cause.Message);
-        foreach (var monitor in _monitors)
-            monitor.Lose(cause.Message);
+        Monitors.Lose(cause.Message);
         _reconnecting = ReconnectAsync(_backoff);
-        _backoff = _backoff * 2 < _options.MaxBackoff ? _backoff * 2 : _options.MaxBackoff;
+        _backoff = Doubled(_backoff);
     }
 
     /// <summary>Tries until it succeeds or the client is disposed; it shares no state with the loop.</summary>
@@ -154,17 +185,17 @@ public sealed partial class OvsdbClient
         {
             while (true)
             {
-                await Task.Delay(backoff, _time, _disposing.Token).ConfigureAwait(false);
+                await Task.Delay(backoff, time, _disposing.Token).ConfigureAwait(false);
                 try
                 {
-                    var session = await OpenAsync(_disposing.Token).ConfigureAwait(false);
-                    if (!await TryPostAsync(new Input.Connected(session)).ConfigureAwait(false))
+                    var session = await OvsdbSession.OpenAsync(endpoint, options.ConnectTimeout, time, _disposing.Token).ConfigureAwait(false);
+                    if (!await TryPostAsync(new OvsdbInput.Connected(session)).ConfigureAwait(false))
                         session.Abort();
                     return;
                 }
                 catch (OvsdbException exception) when (exception.Code is OvsdbErrorCode.NotConnected)
                 {
-                    backoff = backoff * 2 < _options.MaxBackoff ? backoff * 2 : _options.MaxBackoff;
+                    backoff = Doubled(backoff);
                 }
             }
         }
@@ -174,10 +205,12 @@ public sealed partial class OvsdbClient
         }
     }
 
+    private TimeSpan Doubled(TimeSpan backoff) => backoff * 2 < options.MaxBackoff ? backoff * 2 : options.MaxBackoff;
+
     private void Ask(string method, Action<Utf8JsonWriter> write, Action<Reply<JsonElement>> done)
     {
-        var id = Interlocked.Increment(ref _lastId);
-        Send(id, method, Encode(method, id, write), done);
+        var id = NextId();
+        Send(id, method, OvsdbRpc.Encode(method, id, write), done);
     }
 
     private void Send(long id, string method, ReadOnlyMemory<byte> message, Action<Reply<JsonElement>> done)
@@ -197,7 +230,7 @@ public sealed partial class OvsdbClient
     private void Abandon(long id)
     {
         if (_pending.Remove(id))
-            _session?.Send(Encode("cancel", null, writer => writer.WriteNumberValue(id)));
+            _session?.Send(OvsdbRpc.Encode("cancel", null, writer => writer.WriteNumberValue(id)));
     }
 
     private void Receive(JsonElement message)
@@ -226,34 +259,16 @@ public sealed partial class OvsdbClient
         switch (method)
         {
             case "echo":
-                AnswerEcho(message, parameters);
+                _session!.Send(OvsdbRpc.EncodeEchoReply(message, parameters));
                 break;
             case "update" or "update2" or "update3":
-                var id = parameters[0].ToString();
-                _monitors.Find(monitor => monitor.Id == id)?.Update(method, parameters);
+                Monitors.Update(method, parameters);
                 break;
             case "monitor_canceled":
                 // ovsdb-server(7): the database was replaced. A new connection reads the new schema.
                 _session!.Dispose();
                 break;
         }
-    }
-
-    private void AnswerEcho(JsonElement message, JsonElement parameters)
-    {
-        var buffer = new ArrayBufferWriter<byte>(128);
-        using (var writer = new Utf8JsonWriter(buffer, OvsdbJson.WriterOptions))
-        {
-            writer.WriteStartObject();
-            writer.WritePropertyName("result");
-            parameters.WriteTo(writer);
-            writer.WriteNull("error");
-            writer.WritePropertyName("id");
-            message.GetProperty("id").WriteTo(writer);
-            writer.WriteEndObject();
-        }
-
-        _session!.Send(buffer.WrittenMemory);
     }
 
     private void Answered(JsonElement message)
@@ -263,7 +278,7 @@ public sealed partial class OvsdbClient
             return;
         var failed = message.TryGetProperty("error", out var error) && error.ValueKind is not JsonValueKind.Null;
         pending.Done(failed
-            ? new(default, ReadError(error, pending.Method))
+            ? new(default, OvsdbRpc.ReadError(error, pending.Method))
             : new(message.GetProperty("result"), null));
     }
 
@@ -297,32 +312,26 @@ public sealed partial class OvsdbClient
     {
         _session?.Dispose();
         _connected = false;
-        var disposed = new OvsdbException(OvsdbErrorCode.Disposed, Database, "the client was disposed");
+        var disposed = new OvsdbException(OvsdbErrorCode.Disposed, database, "the client was disposed");
         if (_ready.Task.IsCompleted)
             _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _ready.TrySetResult(new(null, disposed));
         _session = null;
         FailPending(OvsdbErrorCode.Disposed, "the client was disposed");
-        foreach (var monitor in _monitors)
-        {
-            monitor.Started.TrySetResult(new(null, disposed));
-            monitor.Fail(new ObjectDisposedException(nameof(OvsdbClient)));
-        }
-
-        _monitors.Clear();
+        Monitors.Close(disposed);
     }
 
-    private static void Refuse(Input late)
+    private static void Refuse(OvsdbInput late)
     {
         switch (late)
         {
-            case Input.Request request:
+            case OvsdbInput.Request request:
                 request.Done.TrySetResult(new(default, NotConnected(request.Method)));
                 break;
-            case Input.StartMonitor start:
+            case OvsdbInput.StartMonitor start:
                 start.Monitor.Started.TrySetResult(new(null, NotConnected("monitor")));
                 break;
-            case Input.Connected connected:
+            case OvsdbInput.Connected connected:
                 connected.Session.Abort();
                 break;
         }
@@ -332,36 +341,4 @@ public sealed partial class OvsdbClient
         new(OvsdbErrorCode.NotConnected, method, "there is no connection to the server");
 
     private sealed record Pending(string Method, Action<Reply<JsonElement>> Done);
-
-    /// <summary>The inputs of the owner loop.</summary>
-    private abstract record Input
-    {
-        internal sealed record Request(
-            long Id,
-            string Method,
-            ReadOnlyMemory<byte> Message,
-            TaskCompletionSource<Reply<JsonElement>> Done) : Input;
-
-        internal sealed record Abandon(long Id) : Input;
-
-        internal sealed record Received(OvsdbSession Session, JsonElement Message) : Input;
-
-        internal sealed record Connected(OvsdbSession Session) : Input;
-
-        internal sealed record Lost(OvsdbSession Session, Exception Cause) : Input;
-
-        internal sealed record StartMonitor(OvsdbMonitor Monitor) : Input;
-
-        internal sealed record StopMonitor(OvsdbMonitor Monitor) : Input;
-
-        internal sealed record Tick : Input;
-    }
-}
-
-/// <summary>
-/// A result or a failure as a value, so that a reply nobody waits for any more is not an unobserved exception.
-/// </summary>
-internal readonly record struct Reply<T>(T? Result, OvsdbException? Failure)
-{
-    internal T OrThrow() => Failure is null ? Result! : throw Failure;
 }

@@ -1,0 +1,91 @@
+namespace Fabric.Ovs.OpenFlow;
+
+/// <summary>Sends and commits one OpenFlow bundle.</summary>
+internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IReadOnlyList<BridgeChange> mods)
+{
+    // A message has a 16-bit length; that of a bundle has 40 bytes around the buckets of a group.
+    private const int MaxBucketBytes = ushort.MaxValue - 40;
+
+    public async Task ApplyAsync(CancellationToken cancellationToken)
+    {
+        // Before anything is sent. With a length that has lost its upper bits, Open vSwitch would take a part of the group for the whole.
+        foreach (var mod in mods.OfType<GroupMod>())
+        {
+            if (mod.MeasureBuckets() > MaxBucketBytes)
+            {
+                throw new ArgumentException(
+                    $"the {mod.Group.Buckets.Length} buckets of group {mod.Group.Id} have more than {MaxBucketBytes} bytes", nameof(mods));
+            }
+        }
+
+        var first = channel.TakeXids(mods.Count + 3);
+        BridgeChange? ModAt(int place) => place >= 1 && place <= mods.Count ? mods[place - 1] : null;
+        var commits = mods.All(static mod => mod.IsDeletion);
+        var filling = Messages(first, commits);
+        if (commits)
+        {
+            var whole = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
+            await channel.SendAndWaitAsync(filling, whole, "bundle", cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
+        var fill = new SimpleRequest(first, mods.Count + 2, "bundle", ModAt, BundleReply(BundleControl.CloseReply));
+        try
+        {
+            await channel.SendAndWaitAsync(filling, fill, "bundle", cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            Discard();
+            throw;
+        }
+
+        // If the commit refuses a change, the error has the xid of that change. So this request owns those xids as well.
+        var commit = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
+        var message = new WireWriter(64);
+        MessageWriter.Bundle(message, BundleControl.CommitRequest, bundle, first + (uint)mods.Count + 2);
+        await channel.SendAndWaitAsync([message], commit, "bundle commit", cancellationToken).ConfigureAwait(false);
+    }
+
+    private static SimpleRequest.Read BundleReply(BundleControl wanted) => (type, body) =>
+        type == MessageType.BundleControl && body.Length >= 6 && (BundleControl)((body[4] << 8) | body[5]) == wanted;
+
+    /// <summary>
+    /// The messages of a bundle, in parts: the next part is encoded while the switch reads one, and no part is large.
+    /// </summary>
+    private IEnumerable<WireWriter> Messages(uint first, bool commits)
+    {
+        const int partLength = 256;
+        for (var start = 0; start < mods.Count; start += partLength)
+        {
+            var end = Math.Min(start + partLength, mods.Count);
+            var part = new WireWriter(64 + 192 * (end - start));
+            if (start == 0) MessageWriter.Bundle(part, BundleControl.OpenRequest, bundle, first);
+            for (var i = start; i < end; i++) MessageWriter.BundleAdd(part, bundle, mods[i], first + 1 + (uint)i);
+            var closeXid = first + 1 + (uint)mods.Count;
+            if (end == mods.Count) MessageWriter.Bundle(part, BundleControl.CloseRequest, bundle, closeXid);
+            if (end == mods.Count && commits) MessageWriter.Bundle(part, BundleControl.CommitRequest, bundle, closeXid + 1);
+            yield return part;
+        }
+    }
+
+    /// <summary>Drops a bundle that will not be committed; otherwise the switch keeps it until it ages out.</summary>
+    private void Discard()
+    {
+        var xid = channel.TakeXids(1);
+        var message = new WireWriter(64);
+        MessageWriter.Bundle(message, BundleControl.DiscardRequest, bundle, xid);
+        channel.SendInBackground(message);
+    }
+}
+
+/// <summary>Types of OFPT_BUNDLE_CONTROL (OpenFlow 1.5.1, 7.3.9.1).</summary>
+internal enum BundleControl : ushort
+{
+    OpenRequest = 0,
+    CloseRequest = 2,
+    CloseReply = 3,
+    CommitRequest = 4,
+    CommitReply = 5,
+    DiscardRequest = 6,
+}
