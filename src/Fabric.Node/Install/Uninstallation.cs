@@ -18,7 +18,8 @@ namespace Fabric.Node.Install;
 /// <param name="ovsDb">unix: and the absolute path of Open vSwitch's database socket.</param>
 /// <param name="report">Receives one sentence for each thing: what became of it.</param>
 public sealed class Uninstallation(
-    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<FeatureCleanup> features, TimeProvider time, Action<string> report)
+    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<FeatureCleanup> features, TimeProvider time,
+    Action<string> report)
 {
     /// <summary>A file that every state directory has, and no other directory.</summary>
     private const string Mark = "node-uid";

@@ -16,7 +16,8 @@ namespace Fabric.Node.Compatibility.OvsCni;
 /// port, because a port that is lost takes them with it. ovs-cni may have made the port.
 /// </remarks>
 /// <param name="cache">Where ovs-cni looks for what it needs to know at a DEL; null: nowhere.</param>
-internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null) : IChainedPlugin
+internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null)
+    : IChainedPlugin
 {
     private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(5);
 
