@@ -24,7 +24,7 @@ internal static class DatapathBenchmark
             {
                 node.ReadPods();
                 var change = node.Compile(new MadeUpPolicies(count));
-                node.State = node.State with { Policies = node.State.Policies.Apply(1, change) };
+                node.State = node.State.With(node.State.Policies.Apply(1, change));
             }
             await OnOneNodeAsync(results, rounds, node.State, $"{count:n0} policies");
             await OnTwoNodesAsync(results, rounds, node.State, $"{count:n0} policies");

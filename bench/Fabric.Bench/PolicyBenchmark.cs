@@ -36,14 +36,14 @@ internal static class PolicyBenchmark
         began = Stopwatch.GetTimestamp();
         var change = node.Compile(policies);
         var compiled = Stopwatch.GetElapsedTime(began);
-        node.State = node.State with { Policies = node.State.Policies.Apply(1, change) };
+        node.State = node.State.With(node.State.Policies.Apply(1, change));
         var kept = Live();
         began = Stopwatch.GetTimestamp();
         var flows = node.State is var state ? FlowsOf(new FlowPlan(), state) : 0;
         var planned = Stopwatch.GetElapsedTime(began);
         if (!isMeasured)
             return node;
-        var without = FlowsOf(new FlowPlan(), node.State with { Policies = PolicyState.Empty });
+        var without = FlowsOf(new FlowPlan(), node.State.With(PolicyState.Empty));
         Add($"{policies.Count:n0} policies: read and compile for a node of 100 pods", "ms", compiled.TotalMilliseconds);
         Add("  plan their flows", "ms", planned.TotalMilliseconds);
         Add("  flows for policies", "flows", flows - without);
@@ -67,7 +67,7 @@ internal static class PolicyBenchmark
             var began = Stopwatch.GetTimestamp();
             node.Policies.Set(PolicyReader.Read(changed));
             var change = node.Settle();
-            node.State = node.State with { Policies = node.State.Policies.Apply(node.State.Policies.SequenceNr + 1, change) };
+            node.State = node.State.With(node.State.Policies.Apply(node.State.Policies.SequenceNr + 1, change));
             plan.For(node.State);
             if (round >= 0)
                 samples.Add(began);

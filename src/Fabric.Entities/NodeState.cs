@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Messages;
@@ -45,24 +44,8 @@ public sealed record NodeState(
         init => field = value ?? ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>.Empty;
     } = ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>.Empty;
 
-    /// <summary>What the cluster's policies mean for this node's pods.</summary>
-    public PolicyState Policies
-    {
-        get;
-        init => field = value ?? PolicyState.Empty;
-    } = PolicyState.Empty;
-
-    /// <summary>Under which addresses this node's pods leave the cluster.</summary>
-    public EgressState Egress
-    {
-        get;
-        init => field = value ?? EgressState.Empty;
-    } = EgressState.Empty;
-
-    /// <summary>What this node serves for the cluster's Services.</summary>
-    /// <remarks>It has a journal of its own, because endpoints change all day. Whoever reads both puts it here.</remarks>
-    [JsonIgnore]
-    public ServiceState Services { get; init; } = ServiceState.Empty;
+    /// <summary>The features' parts of the state, in the order of <see cref="StateSlices.Initial"/>.</summary>
+    internal ImmutableArray<IStateSlice> Slices { get; private init; } = StateSlices.Initial;
 
     /// <summary>Null if the bridge's flows are not known to differ from the programmed ones.</summary>
     public FlowDrift? Drift { get; init; }
@@ -83,6 +66,14 @@ public sealed record NodeState(
         null,
         false,
         null);
+
+    /// <summary>A feature's part of the state.</summary>
+    public T Slice<T>()
+        where T : IStateSlice => (T)Slices[IndexOf(typeof(T))];
+
+    /// <summary>This state with one feature's part replaced.</summary>
+    public NodeState With(IStateSlice slice) =>
+        IndexOf(slice.GetType()) is var at && ReferenceEquals(Slices[at], slice) ? this : this with { Slices = Slices.SetItem(at, slice) };
 
     /// <summary>The conntrack zone of a port's network; null if the node has left that.</summary>
     public int? ZoneOf(PortState port, BridgeEvent.BridgeConfigured bridge) => port.Request?.Virtual is { } v
@@ -144,16 +135,6 @@ public sealed record NodeState(
                 Drift = found.Repaired || found.FoundCount + found.MissingCount == 0 ? null : new FlowDrift(envelope.WallTime, found),
             },
             FlowEvent => this with { Flows = FlowEntity.Evolve(Flows, e) },
-            PoliciesChanged change => this with
-            {
-                Observed = Observed.SetItem(change.Source, change.SequenceNr),
-                Policies = Policies.Apply(change.SequenceNr, change),
-            },
-            EgressChanged change => this with
-            {
-                Observed = Observed.SetItem(change.Source, change.SequenceNr),
-                Egress = Egress.Apply(change),
-            },
             IObservedEvent seen => this with { Observed = Observed.SetItem(seen.Source, seen.SequenceNr) },
             NodeEvent.PodCidrsAdopted adopted => this with { PodCidrs = adopted.Cidrs },
             NodeEvent.PodCidrsWithdrawn => this with { PodCidrs = [] },
@@ -163,7 +144,19 @@ public sealed record NodeState(
             NodeEvent.AgentStarted started => this with { Agent = started },
             _ => this,
         };
+        foreach (var slice in Slices)
+            next = next.With(slice.Apply(e));
         return next with { Ordering = envelope.Ordering, Hlc = envelope.Hlc };
+    }
+
+    private int IndexOf(Type slice)
+    {
+        for (var at = 0; at < Slices.Length; at++)
+        {
+            if (Slices[at].GetType() == slice)
+                return at;
+        }
+        throw new InvalidOperationException($"{slice.Name} is not registered in {nameof(StateSlices)}");
     }
 
     private NodeState ApplyPort(PersistenceId stream, PortEvent e)
@@ -179,48 +172,3 @@ public sealed record NodeState(
 
     private AddressPool.State PoolAt(PersistenceId pool) => Pools.GetValueOrDefault(pool) ?? PoolEntity.Initial;
 }
-
-/// <summary>Keeps the fold over the whole journal as snapshots in the journal. Their sequence numbers are orderings.</summary>
-public static class NodeStateSnapshot
-{
-    public const string Manifest = "node-state/1";
-
-    public static PersistenceId Id { get; } = new("node-state", "all");
-
-    public static Snapshot Of(NodeState state) => new(
-        Id, state.Ordering, Manifest, state.Hlc, JsonSerializer.SerializeToUtf8Bytes(state, NodeStateJson.Default.NodeState));
-
-    /// <returns>Null if there is no snapshot, or if this version does not know its format: then fold from the beginning.</returns>
-    /// <exception cref="JournalException">The journal is damaged.</exception>
-    public static NodeState? Read(Snapshot? snapshot)
-    {
-        if (snapshot?.Manifest != Manifest)
-            return null;
-        try
-        {
-            return JsonSerializer.Deserialize(snapshot.Payload.Span, NodeStateJson.Default.NodeState)
-                ?? throw new JsonException("it is null");
-        }
-        catch (JsonException e)
-        {
-            throw new JournalException("read the node state's snapshot", e.Message, isTransient: false);
-        }
-    }
-}
-
-/// <summary>How entities' states are written as snapshots.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
-[JsonSerializable(typeof(AddressPool.State), TypeInfoPropertyName = "AddressPoolState")]
-[JsonSerializable(typeof(Bridge.State), TypeInfoPropertyName = "BridgeState")]
-[JsonSerializable(typeof(Tunnel.State), TypeInfoPropertyName = "TunnelState")]
-[JsonSerializable(typeof(NodeNetworks.State), TypeInfoPropertyName = "NodeNetworksState")]
-[JsonSerializable(typeof(FlowRecorder.State), TypeInfoPropertyName = "FlowRecorderState")]
-[JsonSerializable(typeof(NodeLife.State), TypeInfoPropertyName = "NodeLifeState")]
-[JsonSerializable(typeof(ClusterObserver.State), TypeInfoPropertyName = "ClusterObserverState")]
-[JsonSerializable(typeof(PortState), TypeInfoPropertyName = "PortState")]
-[JsonSerializable(typeof(NodeState), TypeInfoPropertyName = "NodeState")]
-[JsonSerializable(typeof(ServiceState), TypeInfoPropertyName = "ServiceState")]
-[JsonSerializable(typeof(PortRecord), TypeInfoPropertyName = "PortRecord")]
-public sealed partial class NodeStateJson : JsonSerializerContext;

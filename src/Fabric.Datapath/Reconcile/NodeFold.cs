@@ -93,12 +93,13 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
         }
     }
 
-    /// <summary>Puts into the state what the node serves for Services, which its journal does not have.</summary>
-    public void Serve(ServiceState services)
+    /// <summary>Puts a slice into the state that does not follow from this journal.</summary>
+    public void Set(IStateSlice slice)
     {
-        if (ReferenceEquals(services, State.Services))
+        var state = State.With(slice);
+        if (ReferenceEquals(state, State))
             return;
-        State = State with { Services = services };
+        State = state;
         Changed?.Invoke();
     }
 

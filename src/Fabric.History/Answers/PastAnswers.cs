@@ -84,7 +84,7 @@ public sealed class PastAnswers
     {
         var past = await ServiceHistory.AtAsync(_history.Path, ServiceHistory.TimeOf(_history, _at.At), cancellationToken);
         var asOf = _at.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = past.StoppedAt } : _at.AsOf;
-        return ServiceAnswers.Services(_at with { State = _at.State with { Services = past.State }, AsOf = asOf }, [], []);
+        return ServiceAnswers.Services(_at with { State = _at.State.With(past.State), AsOf = asOf }, [], []);
     }
 
     public async Task<FlowsAnswer> FlowsAsync(CancellationToken cancellationToken)

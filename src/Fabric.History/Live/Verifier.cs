@@ -44,7 +44,7 @@ public sealed class Verifier(string journal, string database, string runDirector
         var served = services is null ? null : await ServiceHistory.AtAsync(services, null, cancellationToken);
         if ((past.StoppedAt ?? served?.StoppedAt) is { } stop)
             throw new HistoryException($"{stop}: verify with the version that wrote it, or a newer one");
-        var state = past.State with { Services = served?.State ?? ServiceState.Empty };
+        var state = past.State.With(served?.State ?? ServiceState.Empty);
         if (state.Bridge.Configured is not { } bridge)
             throw new HistoryException($"the journal at {history.Path} knows no bridge yet: there is nothing to compare");
         var ovs = await LiveSwitch.ReadAsync(bridge.Bridge, database, runDirectory, time, cancellationToken);

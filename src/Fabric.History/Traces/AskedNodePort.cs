@@ -11,10 +11,7 @@ internal static class AskedNodePort
         node.State.Services.Scope == ServiceScope.All && question is { Port: { } port, Target.Address: { } address }
         && OwnAddresses.Of(node.State.Bridge.Configured).Contains(address)
         && node.State.Services.Frontends.FirstOrDefault(f => (f.NodePort, f.Protocol, f.IsV6) == (port, (byte)question.Protocol, address.IsV6)) is { } frontend
-            ? node.With(node.State with
-            {
-                Services = node.State.Services.With(
-                    [frontend with { Port = frontend.NodePort, Addresses = [new ServiceAddress(address, ServiceAddressKind.External)] }], []),
-            }, node.Flows)
+            ? node.With(node.State.With(node.State.Services.With(
+                [frontend with { Port = frontend.NodePort, Addresses = [new ServiceAddress(address, ServiceAddressKind.External)] }], [])), node.Flows)
             : node;
 }

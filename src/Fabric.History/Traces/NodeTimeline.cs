@@ -81,7 +81,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
         if (IsOfServices)
         {
             var services = Node.State.Services.Apply(e.Envelope.SequenceNr, (ServicesChanged)e.Event);
-            Node = Node.With(Node.State with { Services = services }, Node.Flows);
+            Node = Node.With(Node.State.With(services), Node.Flows);
             _next.OfServices = await NextOfServicesAsync();
             return;
         }

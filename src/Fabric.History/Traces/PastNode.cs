@@ -44,7 +44,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
         var flows = RecordedFlows.Empty;
         foreach (var (id, flow) in await texts.ReadAsync(past.State.Flows.Programmed, cancellationToken))
             flows = flows.Add(id, flow);
-        return new PastNode(name, past.State with { Services = services }, flows);
+        return new PastNode(name, past.State.With(services), flows);
     }
 
     public PastNode With(NodeState state, RecordedFlows flows) => new(Name, state, flows) { Tracker = Tracker, Places = Places };

@@ -19,7 +19,9 @@ public sealed class EgressFollower(
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly EgressJournal _journal = new(host, fold, node);
+    private readonly SliceWriter<EgressState, EgressChanged> _journal =
+        new(host, fold, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number });
+
     private readonly AsyncSignal _wake = new();
 
     /// <summary>Pods that leave the cluster another way, once the flows say so.</summary>
@@ -90,7 +92,7 @@ public sealed class EgressFollower(
             // moment.
             if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.Know(attached))
                 continue;
-            var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods));
+            var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
             if (fault is not null && _fault is null)
                 log.Warn($"under which addresses this node's pods leave the cluster can't be journalled, so what was true last holds: {fault}");
             _fault = fault;

@@ -15,10 +15,11 @@ internal static class PolicyChangeParts
 
     private const int PeersTogether = 256;
 
-    /// <param name="change">Not empty.</param>
-    /// <returns>Changes that are together the same, in their order.</returns>
+    /// <returns>Changes that are together the same, in their order; none for an empty one.</returns>
     public static IEnumerable<PoliciesChanged> Of(PoliciesChanged change, int mostBytes = MostBytes)
     {
+        if (change.IsEmpty)
+            yield break;
         var part = Empty(change.Because);
         var size = 0;
         foreach (var (bytes, add) in Pieces(change))

@@ -50,7 +50,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     private readonly PolicyObjects _objects;
     private readonly PolicyFaults _faults;
     private readonly ServiceCidrCheck _services;
-    private readonly PolicyJournal _journal;
+    private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
     private readonly SharedPeers _peers;
     private readonly OwnPods _own;
     private readonly AsyncSignal _wake = new();
@@ -99,7 +99,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
         (_api, _known, _fold, _time, _log) = (api, pods, fold, time, log);
         var node = options.NodeName;
         _logged = options.LoggedDrops;
-        _journal = new PolicyJournal(host, fold, node);
+        _journal = WriterOf(host, fold, node);
         _faults = new PolicyFaults(api, node, () => IsSingleton(), time, log);
         _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, log, jitter);
         _objects = new PolicyObjects(api, time, log, jitter, Heard, Heard, Heard);
@@ -146,8 +146,8 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     /// <param name="fold">Loaded.</param>
     public static async Task ForgetAsync(NodeName node, NodeFold fold, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
     {
-        var journal = new PolicyJournal(host, fold, node);
-        while (await journal.WriteAsync(Nothing) is not null)
+        var journal = WriterOf(host, fold, node);
+        while (await journal.WriteAsync(state => PolicyChangeParts.Of(Nothing(state))) is not null)
             await Task.Delay(RetryAfter, time, cancellationToken);
 
         static PoliciesChanged Nothing(PolicyState state) =>
@@ -172,6 +172,16 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
         {
             _fold.Changed -= _wake.Set;
         }
+    }
+
+    private static SliceWriter<PolicyState, PoliciesChanged> WriterOf(IEntityHost host, NodeFold fold, NodeName node)
+    {
+        var (stream, stored) = (PoliciesChanged.Stream(node), fold.State.Policies);
+        return new(host, fold, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
+        {
+            // If the node has observed later changes than the fold knows, a release without policies has run since, and has kept nothing of them.
+            State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= fold.State.Observed.GetValueOrDefault(stream) },
+        };
     }
 
     private async Task WatchPodsAsync(CancellationToken cancellationToken)
@@ -203,7 +213,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
             if ((_next ??= _policies.Next()) is not { } step)
                 continue;
             var before = _journal.State;
-            var fault = await _journal.WriteAsync(state => _isKnown ? _policies.ChangeFrom(state, step) : ChangeWhileUnknown(state));
+            var fault = await _journal.WriteAsync(state => PolicyChangeParts.Of(_isKnown ? _policies.ChangeFrom(state, step) : ChangeWhileUnknown(state)));
             if (fault is not null && _fault is null)
                 _log.Warn($"what policies mean for this node's pods can't be journalled, so what was true last holds: {fault}");
             _fault = fault;

@@ -72,7 +72,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         _journal = await _open(cancellationToken);
-        _fold.Serve(_journal.State.With(_options.Services, _journal.State.AreRead));
+        _fold.Set(_journal.State.With(_options.Services, _journal.State.AreRead));
     }
 
     public ServiceFacts Read() => new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
@@ -163,7 +163,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
             while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_fold.State.Services.AreRead))
             {
                 var state = _services.Update(_fold.State.Services, ServicesPerTurn);
-                _fold.Serve(state.With(_options.Services, state.AreRead || !_services.HasChanged));
+                _fold.Set(state.With(_options.Services, state.AreRead || !_services.HasChanged));
                 await Task.Yield();
                 cancellationToken.ThrowIfCancellationRequested();
             }

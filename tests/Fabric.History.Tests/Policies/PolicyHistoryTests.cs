@@ -1,4 +1,5 @@
 using System.Text;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.History.Tests;

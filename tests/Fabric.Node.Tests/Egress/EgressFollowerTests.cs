@@ -1,3 +1,4 @@
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Egress;

@@ -108,7 +108,7 @@ public sealed class EgressFlowsTests
     [Fact]
     public void Without_an_egress_object_there_is_not_one_flow_more()
     {
-        var (plan, without) = (Plan(), State with { Egress = EgressState.Empty });
+        var (plan, without) = (Plan(), State.With(EgressState.Empty));
         var expected = Plan().For(without);
         plan.For(State);
 
@@ -164,10 +164,10 @@ public sealed class EgressFlowsTests
         var (name, number) = ($"{(char)('a' + draw.Next(5))}", draw.Next(7, 10));
         return draw.Next(6) switch
         {
-            0 => state with { Egress = state.Egress.Apply(Change([(name, draw.Next(3) == 0 ? null : number)])) },
-            1 => state with { Egress = state.Egress.Apply(Change([]) with { FreedPods = [$"default/{name}"] }) },
-            2 => state with { Egress = state.Egress.Apply(Change([]) with { RemovedWays = [new EgressNumber((ushort)number)] }) },
-            3 => state with { Egress = state.Egress.Apply(Change([]) with { Ways = [Way(number, "192.0.2.7", draw.Next(3) == 0 ? null : new NodeName($"node-{draw.Next(1, 4)}"))] }) },
+            0 => state.With(state.Egress.Apply(Change([(name, draw.Next(3) == 0 ? null : number)]))),
+            1 => state.With(state.Egress.Apply(Change([]) with { FreedPods = [$"default/{name}"] })),
+            2 => state.With(state.Egress.Apply(Change([]) with { RemovedWays = [new EgressNumber((ushort)number)] })),
+            3 => state.With(state.Egress.Apply(Change([]) with { Ways = [Way(number, "192.0.2.7", draw.Next(3) == 0 ? null : new NodeName($"node-{draw.Next(1, 4)}"))] })),
             4 => state.WithoutPod(name),
             _ => draw.Next(2) == 0 ? state with { Tunnels = State.Tunnels.Clear() } : state with { Tunnels = State.Tunnels },
         };

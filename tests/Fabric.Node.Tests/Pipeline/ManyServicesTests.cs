@@ -23,11 +23,8 @@ public sealed class ManyServicesTests
             Directory.CreateTempSubdirectory("fab-t-many-").FullName, TimeProvider.System, deadline.Token);
         await scratch.AddBridgeAsync("br-many", [], Array.Empty<Flow>(), deadline.Token);
         await using var connection = await OpenFlowConnection.ConnectAsync($"unix:{scratch.Folder}/br-many.mgmt", TimeProvider.System);
-        var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network)) with
-        {
-            Services = ServiceState.Empty.Apply(1,
-                new ServicesChanged("test", [.. Enumerable.Range(1, Services).Select(Frontend)], [], []) { Scope = ServiceScope.Pods }),
-        };
+        var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network)).With(ServiceState.Empty.Apply(1,
+            new ServicesChanged("test", [.. Enumerable.Range(1, Services).Select(Frontend)], [], []) { Scope = ServiceScope.Pods }));
         var plan = new FlowPlan();
 
         var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
@@ -39,7 +36,7 @@ public sealed class ManyServicesTests
         for (var i = 1; i <= Changes; i++)
         {
             var change = new EndpointsChanged((uint)(i * 37), [new ServiceEndpoint(IpAddress.Parse("10.244.255.1"), 8080)], []);
-            var next = state with { Services = state.Services.Apply(i + 1, new ServicesChanged("test", [], [], [change])) };
+            var next = state.With(state.Services.Apply(i + 1, new ServicesChanged("test", [], [], [change])));
             Assert.Equal(flows.Length, plan.For(next).Values.Sum(f => f.Length));
             await connection.ApplyBundleAsync(
                 [.. next.Services.ChangesSince(state.Services).SelectMany(c => ServiceGroups.For(c.New!)).Select(GroupMod.Set)], deadline.Token);

@@ -45,7 +45,7 @@ internal static class PolicyStates
         state with { Ports = state.Ports.Remove(AttachmentOf(name, network)) };
 
     internal static NodeState With(this NodeState state, PoliciesChanged change) =>
-        state with { Policies = state.Policies.Apply(state.Policies.SequenceNr + 1, change) };
+        state.With(state.Policies.Apply(state.Policies.SequenceNr + 1, change));
 
     /// <summary>The flows of policies alone.</summary>
     internal static ImmutableArray<Flow> PolicyFlowsOf(NodeState state) =>

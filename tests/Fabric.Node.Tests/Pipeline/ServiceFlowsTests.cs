@@ -108,7 +108,7 @@ public sealed class ServiceFlowsTests
 
         foreach (var (removed, end) in new[] { (3u, "refused"), (1u, "refused"), (2u, "to the host") })
         {
-            state = state with { Services = state.Services.With([], [removed]) };
+            state = state.With(state.Services.With([], [removed]));
             var trace = PacketTrace.Run(FlowTables.Of(plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow)), packet, new TraceOptions());
             var sent = Assert.Single(Assert.IsType<TraceVerdict.Sent>(trace.Verdict).Outputs);
             Assert.Equal($"{end}: 10.96.0.1:81", Describe(sent.Port, sent.Packet, s_pods[0].Addresses[0]));
@@ -138,7 +138,7 @@ public sealed class ServiceFlowsTests
         var state = StateWith(frontend);
         var before = plan.For(state);
         var change = new EndpointsChanged(1, [new(IpAddress.Parse(s_endpoints[0][2]), 8080)], []);
-        var after = plan.For(state with { Services = state.Services.Apply(2, new ServicesChanged("test", [], [], [change])) });
+        var after = plan.For(state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], [change]))));
         Assert.True(new ProgrammedFlows().ChangeTo(before).Added.Length > 0);
         Assert.All(before, owned => Assert.True(after[owned.Key] == owned.Value, $"{owned.Key} is made anew"));
     }
@@ -150,9 +150,9 @@ public sealed class ServiceFlowsTests
         var plan = new FlowPlan();
         Assert.Contains(plan.For(state).Keys, owner => owner.Kind == FrontendPlan.Kind);
 
-        state = state with { Services = state.Services.Apply(2, new ServicesChanged("test", [], [], []) { Scope = ServiceScope.Off }) };
+        state = state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], []) { Scope = ServiceScope.Off }));
 
-        Assert.Equal(Texts(new FlowPlan().For(state with { Services = ServiceState.Empty })), Texts(plan.For(state)));
+        Assert.Equal(Texts(new FlowPlan().For(state.With(ServiceState.Empty))), Texts(plan.For(state)));
 
         static IEnumerable<string> Texts(ImmutableSortedDictionary<PersistenceId, ImmutableArray<PlannedFlow>> plan) =>
             plan.Values.SelectMany(f => f).Select(f => f.Text.Text);
@@ -305,10 +305,9 @@ public sealed class ServiceFlowsTests
         foreach (var pod in s_pods)
             state = state.WithPod(pod.Name, pod.Port, [.. pod.Addresses]);
         var peer = new NodeName("node-2");
-        return state with
+        return state.With(ServiceState.Empty.Apply(1, new ServicesChanged("test", [.. frontends], [], []) { Scope = scope })) with
         {
             Tunnels = state.Tunnels.Add(peer, new TunnelEvent.TunnelOpened(peer, "uid", PipelineExample.Peer.Vteps, PipelineExample.Peer.PodCidrs)),
-            Services = ServiceState.Empty.Apply(1, new ServicesChanged("test", [.. frontends], [], []) { Scope = scope }),
         };
     }
 

@@ -173,7 +173,7 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
     public async Task RunOlderReleaseAsync()
     {
         await StopAsync();
-        var state = Fold.State with { Policies = PolicyState.Empty };
+        var state = Fold.State.With(PolicyState.Empty);
         await _journal.SaveSnapshotAsync(NodeStateSnapshot.Of(state), default);
         await StartAsync();
     }

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Services.Health;
@@ -73,7 +74,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
         }
         await _loop.RunAsync(() =>
         {
-            _fold.Serve(_fold.State.Services.With([], [1, 2]));
+            _fold.Set(_fold.State.Services.With([], [1, 2]));
             return Task.CompletedTask;
         });
         await UntilAsync(() => Task.FromResult(IsFree(_servicePort)));
@@ -119,7 +120,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     {
         var frontend = new ServiceFrontend(1, "shop", "web", "http", PolicyPort.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 30080,
             [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]) { HealthCheckNodePort = (ushort)_servicePort };
-        _fold.Serve(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
+        _fold.Set(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
         return Task.CompletedTask;
     });
 

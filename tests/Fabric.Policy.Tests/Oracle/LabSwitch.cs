@@ -57,7 +57,7 @@ internal sealed class LabSwitch
             ports = ports.SetItem(attachment, _ports[attachment].State);
         }
         if (!ReferenceEquals(ports, State.Ports) || !ReferenceEquals(policies, State.Policies))
-            State = State with { Ports = ports, Policies = policies };
+            State = State.With(policies) with { Ports = ports };
     }
 
     public LabPort PortOf(PodInterface pod) => _ports[AttachmentOf(pod)];

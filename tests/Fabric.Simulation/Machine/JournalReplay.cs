@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -36,5 +36,5 @@ internal sealed class JournalReplay
         return null;
     }
 
-    private static string Json(NodeState state) => JsonSerializer.Serialize(state, NodeStateJson.Default.NodeState);
+    private static string Json(NodeState state) => Encoding.UTF8.GetString(NodeStateSnapshot.Of(state).Payload.Span);
 }

@@ -5,6 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Base;
 using Fabric.Node.Endpoints;

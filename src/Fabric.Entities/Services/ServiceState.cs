@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -11,7 +12,7 @@ namespace Fabric.Entities;
 /// <remarks>
 /// A value that later ones share most of their memory with. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
 /// </remarks>
-public sealed class ServiceState
+public sealed class ServiceState : IStateSlice
 {
     private const int PageSize = 128;
 
@@ -46,6 +47,11 @@ public sealed class ServiceState
 
     /// <summary>All of them, in the order of their ids.</summary>
     public IEnumerable<ServiceFrontend> Frontends => _pages.Where(page => page is not null).SelectMany(page => page!).OfType<ServiceFrontend>();
+
+    // It has a journal of its own, because endpoints change all day. A reader of both journals puts it into the node's state.
+    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
+
+    IStateSlice IStateSlice.Apply(IEvent e) => this;
 
     /// <summary>The frontend with this id; null: there is none.</summary>
     public ServiceFrontend? Find(uint id) => id / PageSize < _pages.Length ? _pages[(int)(id / PageSize)]?[id % PageSize] : null;
@@ -184,7 +190,7 @@ public static class ServiceStateSnapshot
         using var writer = new Utf8JsonWriter(output);
         writer.WriteStartObject();
         var all = new ServiceState(state.SequenceNr, frontends: null) { Scope = state.Scope, AreRead = state.AreRead, LastId = state.LastId };
-        using (var besides = JsonSerializer.SerializeToDocument(all, NodeStateJson.Default.ServiceState))
+        using (var besides = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
         {
             foreach (var property in besides.RootElement.EnumerateObject().Where(p => p.Name != Frontends))
                 property.WriteTo(writer);
@@ -193,7 +199,7 @@ public static class ServiceStateSnapshot
         var written = 0;
         foreach (var frontend in state.Frontends)
         {
-            JsonSerializer.Serialize(writer, frontend, NodeStateJson.Default.ServiceFrontend);
+            JsonSerializer.Serialize(writer, frontend, ServiceStateJson.Default.ServiceFrontend);
             if (++written % Piece == 0)
                 yield return written;
         }
@@ -203,5 +209,18 @@ public static class ServiceStateSnapshot
 
     /// <exception cref="JsonException">It is no such state.</exception>
     public static ServiceState Read(ReadOnlySpan<byte> payload) =>
-        JsonSerializer.Deserialize(payload, NodeStateJson.Default.ServiceState) ?? throw new JsonException("it is null");
+        JsonSerializer.Deserialize(payload, ServiceStateJson.Default.ServiceState) ?? throw new JsonException("it is null");
 }
+
+public static class ServiceStateSlice
+{
+    extension(NodeState state)
+    {
+        /// <summary>What this node serves for the cluster's Services.</summary>
+        public ServiceState Services => state.Slice<ServiceState>();
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(ServiceState))]
+internal sealed partial class ServiceStateJson : JsonSerializerContext;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Messages;
 
 namespace Fabric.Entities;
@@ -14,7 +15,7 @@ public sealed record PolicyState(
     long SequenceNr,
     ImmutableSortedDictionary<uint, PolicyRule> Rules,
     ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Sets,
-    ImmutableSortedDictionary<string, PodPolicies> Pods)
+    ImmutableSortedDictionary<string, PodPolicies> Pods) : IStateSlice
 {
     public static PolicyState Empty { get; } = new(
         0,
@@ -39,6 +40,10 @@ public sealed record PolicyState(
     [JsonIgnore]
     public bool LogsDrops => Pods.Values.Any(p => p.LogsDrops) || Rules.Values.Any(r => r.LogsDrops);
 
+    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("policies", PolicyStateJson.Default.PolicyState);
+
+    IStateSlice IStateSlice.Apply(IEvent e) => e is PoliciesChanged change ? Apply(change.SequenceNr, change) : this;
+
     public PolicyState Apply(long sequenceNr, PoliciesChanged e)
     {
         var sets = Sets.ToBuilder();
@@ -57,3 +62,16 @@ public sealed record PolicyState(
         };
     }
 }
+
+public static class PolicyStateSlice
+{
+    extension(NodeState state)
+    {
+        /// <summary>What the cluster's policies mean for this node's pods.</summary>
+        public PolicyState Policies => state.Slice<PolicyState>();
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(PolicyState))]
+internal sealed partial class PolicyStateJson : JsonSerializerContext;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Messages;
 
 namespace Fabric.Entities;
@@ -7,7 +8,7 @@ namespace Fabric.Entities;
 /// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are ways, it is not known of a pod that is missing whether one is for it.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods)
+    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IStateSlice
 {
     public static EgressState Empty { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressWay>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
@@ -27,6 +28,10 @@ public sealed record EgressState(
     [JsonIgnore]
     public bool IsEmpty => Ways.IsEmpty;
 
+    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("egress", EgressStateJson.Default.EgressState);
+
+    IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
+
     public EgressState Apply(EgressChanged e) => new(
         Ways.RemoveRange(e.RemovedWays).SetItems(e.Ways.Select(w => KeyValuePair.Create(w.Number, w))),
         Pods.RemoveRange(e.FreedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
@@ -37,3 +42,16 @@ public sealed record EgressState(
     /// <summary>What is known of exactly this pod; null: nothing.</summary>
     public PodEgress? Of(PodRef pod) => Pods.GetValueOrDefault(pod.ToString()) is { } known && known.Pod == pod ? known : null;
 }
+
+public static class EgressStateSlice
+{
+    extension(NodeState state)
+    {
+        /// <summary>Under which addresses this node's pods leave the cluster.</summary>
+        public EgressState Egress => state.Slice<EgressState>();
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(EgressState))]
+internal sealed partial class EgressStateJson : JsonSerializerContext;
