@@ -8,7 +8,7 @@ public sealed partial class RoomTests
     /// <summary>Each room may use only those before it, and what lies beside the rooms may use none. CONTRIBUTING.md says what belongs where.</summary>
     private static readonly SortedDictionary<string, string[]> Rooms = new(StringComparer.Ordinal)
     {
-        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile"],
+        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Features"],
         ["Fabric.Node"] =
         [
             "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Policies", "Services",

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;

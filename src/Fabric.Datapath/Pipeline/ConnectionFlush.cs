@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Datapath.Pipeline;
 

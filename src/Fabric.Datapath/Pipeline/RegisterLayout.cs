@@ -1,5 +1,5 @@
-using Fabric.History;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Datapath.Pipeline;
 

@@ -1,6 +1,9 @@
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 

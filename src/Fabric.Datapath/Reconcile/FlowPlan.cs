@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

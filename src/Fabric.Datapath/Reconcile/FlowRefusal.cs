@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
+using Fabric.Datapath.Services;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Plan = System.Collections.Immutable.ImmutableSortedDictionary<

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Datapath.Reconcile;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Ovs.OpenFlow;
 

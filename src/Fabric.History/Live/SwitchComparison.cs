@@ -4,6 +4,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
+using Fabric.Services;
 using OfPort = Fabric.Messages.OfPort;
 
 namespace Fabric.History;

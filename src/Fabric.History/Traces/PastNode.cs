@@ -4,6 +4,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Services;
 
 namespace Fabric.History;
 

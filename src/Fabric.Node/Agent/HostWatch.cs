@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
 using Fabric.Node.Base;
@@ -15,7 +16,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows,
     NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
 {
     private readonly NodeAddressKeeper _addresses = new(LocalAddresses.Read, fold, host, time, log);
-    private readonly ServerKeeper _servers = new(fold, flows, reconciler, ovs.CountFlowsAsync, ServerKeeper.Read, time);
+    private readonly ListeningPortScanner _servers = new(fold, flows, reconciler, ovs.CountFlowsAsync, ListeningPortScanner.Read, time);
     private readonly TrackerWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
 
     public NodeFacts AddTo(NodeFacts facts) => facts with { Tracker = _tracker.Load };

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Egress;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;

@@ -1,4 +1,5 @@
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Egress;
 using Fabric.Lab;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
-using Fabric.Linux.Nftables;
 using Fabric.History;
+using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 

@@ -5,6 +5,7 @@ using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Scratch;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 

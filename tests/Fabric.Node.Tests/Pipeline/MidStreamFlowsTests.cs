@@ -1,4 +1,5 @@
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;

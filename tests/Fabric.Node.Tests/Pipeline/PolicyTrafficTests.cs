@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.History;

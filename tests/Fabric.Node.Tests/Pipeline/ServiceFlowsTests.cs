@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Services;
 using OfPort = Fabric.Ovs.OpenFlow.OfPort;
 
 namespace Fabric.Node.Tests.Pipeline;

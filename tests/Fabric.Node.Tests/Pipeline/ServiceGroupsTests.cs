@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 

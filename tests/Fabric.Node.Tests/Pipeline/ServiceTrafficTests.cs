@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Services;
 using Fabric.History;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 

@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;

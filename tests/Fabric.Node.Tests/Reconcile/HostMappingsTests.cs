@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;

@@ -1,4 +1,5 @@
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Services;
 
 /// <summary>
 /// The flows by which the node itself and clients outside reach Services, in addition to <see cref="ServiceFlows"/>; and by which pods reach node ports. What the

@@ -1,7 +1,7 @@
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>Which groups a frontend has. Where the bridge serves clients outside too, their traffic policy may need a further one.</summary>
 public static class FrontendGroups

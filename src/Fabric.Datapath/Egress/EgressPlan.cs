@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
     Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Egress;
 
 /// <summary>The flows by which pods leave the cluster under a fixed address. Without an egress object in the cluster there are none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

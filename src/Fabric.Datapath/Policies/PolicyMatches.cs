@@ -1,7 +1,8 @@
+using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>Matches on how a packet's connection began. Replies and ICMP errors match them like the connection's first packet.</summary>
 internal static class PolicyMatches

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Egress;
 
 /// <summary>
 /// The flows by which pods leave the cluster under a fixed address, wherever they run: from their own node through the tunnel to the one that has the address,

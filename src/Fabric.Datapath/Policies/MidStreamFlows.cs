@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>
 /// The flows for packets in the middle of a TCP connection that the tracker does not know: it was emptied, or restarted with ovs-vswitchd. Such a packet

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>Flows that are made of the parts of several rules. Only flows whose parts have changed are made anew.</summary>
 /// <param name="logsDrops">Whether flows that drop may send the agent copies.</param>

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
     Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Services;
 
 /// <summary>The flows of Services' frontends. Only those of frontends that have changed are made anew.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>What policies say of some pods' connections to some Services with endpoints outside of the pods' addresses.</summary>
 /// <param name="Number">From 0, within a state.</param>

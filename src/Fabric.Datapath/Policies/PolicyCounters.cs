@@ -1,11 +1,12 @@
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>The flows of policies whose counters tell something: those that decide for a rule, and those that drop what no rule allows.</summary>
 /// <remarks>

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>What policies' flows say of Services. It judges anew only when something has changed that counts for their endpoints.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>What policies mean for one interface of a pod, as nft text for the pod's own namespace: pure and deterministic.</summary>
 /// <remarks>

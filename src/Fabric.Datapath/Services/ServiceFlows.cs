@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Services;
 
 /// <summary>
 /// The flows by which pods reach Services. A packet gets its endpoint's address before the network's connection tracking sees it, so policies, peers and

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Services;
 
 /// <summary>Which places outside of the Services' CIDRs the host leads to the bridge. Changed endpoints change none of it, with one exception.</summary>
 /// <remarks>

@@ -1,9 +1,11 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Services;
 
 /// <summary>
 /// Finds the connection to a Service for packets that no frontend's address and port match: fragments, ICMP errors, and TCP after its Service was deleted.

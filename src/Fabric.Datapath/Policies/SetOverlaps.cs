@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>Says which sets of addresses have one in common. A changed set costs as much as its new members.</summary>
 /// <remarks>Ports of members do not count, so two sets may be said to meet that do not.</remarks>
-internal sealed class SetMeetings
+internal sealed class SetOverlaps
 {
     private readonly Dictionary<(string, string), Meeting> _known = [];
     private PolicyState _now = PolicyState.Empty;

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
+using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Linux.Conntrack;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.Datapath.Services;
 
 /// <summary>
 /// Makes the host forget UDP connections to Services that go another way than new ones do. A client that never stops sending would keep the old way for ever.

@@ -1,10 +1,12 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Services;
 
 /// <summary>
 /// Separates two connections of a pod, or of the node, that have the same source port and reach the same endpoint, one through a Service and one directly.

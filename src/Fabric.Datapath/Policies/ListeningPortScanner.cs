@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>Looks at which ports a pod has servers, when connections of it wait because the connection tracker has lost them.</summary>
 /// <remarks>
@@ -15,7 +16,7 @@ namespace Fabric.Datapath.Reconcile;
 /// </remarks>
 /// <param name="count">Reads a table's flows with their counters.</param>
 /// <param name="read">As <see cref="Read"/>; called on any thread.</param>
-public sealed class ServerKeeper(
+public sealed class ListeningPortScanner(
     NodeFold fold, FlowPlan plan, Reconciler reconciler, Func<byte, CancellationToken, Task<IReadOnlyList<FlowStatistics>>> count,
     Func<SandboxRef, PodServers> read, TimeProvider time)
 {

@@ -1,10 +1,11 @@
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>
 /// The flows of policies, as parts: a flow is made of the parts of all rules that need the same match. Each function gives equal parts for equal

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Services;
 
 /// <summary>Keeps the timeouts of the flows that Open vSwitch learns for session affinity equal to their Services'.</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>The select groups that choose Services' endpoints: one for each frontend and traffic policy that is in use.</summary>
 /// <remarks>Only they depend on who serves a Service, so a changed endpoint changes no flow, unless clients keep their endpoint.</remarks>

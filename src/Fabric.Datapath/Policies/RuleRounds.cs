@@ -1,7 +1,8 @@
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>
 /// Puts NetworkPolicies' rules that may allow the same packet into different rounds, in the order of their numbers: Open vSwitch leaves it open which one
@@ -13,7 +14,7 @@ internal sealed class RuleRounds
     /// <summary>In place of a round: an earlier rule allows all that this one does.</summary>
     public const int None = -1;
 
-    private readonly SetMeetings _sets = new();
+    private readonly SetOverlaps _sets = new();
     private PolicyState _state = PolicyState.Empty;
     private Dictionary<uint, int> _rounds = [];
     private HashSet<uint> _covered = [];

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
     Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>The flows of policies for a node's state. A change costs as much as the rules, pods and addresses that it touches.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

@@ -1,8 +1,9 @@
 using System.Net.Sockets;
+using Fabric.Datapath.Drivers;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.Datapath.Egress;
 
 /// <summary>Routes packets with an egress IP through the interface that holds this IP, where that is not the interface of the default route.</summary>
 /// <remarks>

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Datapath.Policies;
 
 /// <summary>Who came into a set that rules name, and who went.</summary>
 internal static class SetDifference
