@@ -1,4 +1,5 @@
 using System.Net;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Lab;
@@ -81,7 +82,7 @@ internal static class DatapathBenchmark
         var bridge = PolicyNode.Configuration().Bridge;
         ovs.AddBridge(bridge);
         await using var connection = await OpenFlowConnection.ConnectAsync("unix:" + ovs.ManagementSocket(bridge), TimeProvider.System);
-        FlowMod[] flows = [.. new FlowPlan().For(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
+        FlowMod[] flows = [.. new FeatureSet().NewFlowPlan().For(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
         await connection.ApplyBundleAsync(flows);
         return flows.Length;
     }

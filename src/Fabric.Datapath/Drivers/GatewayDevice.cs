@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
@@ -25,9 +23,8 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
 
     private readonly GatewaySettings _settings = new(host, sysctl, changing);
     private readonly OwnedTable _table = new("fabric");
-    private readonly ServiceDatagrams _datagrams = new(host, connections);
+    private readonly Dictionary<Type, IHostSetup> _applied = [];
     private ImmutableArray<PodHostPort> _hostPorts = [];
-    private ImmutableArray<(EgressNumber Number, IpAddress Address)> _egress = [];
 
     public GatewayMade Configure(GatewayRequest request)
     {
@@ -51,8 +48,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         ReturnRoutes(link, changes);
         AddressFamily[] families = [.. request.PodCidrs.Select(c => c.Network.NetFamily).Distinct()];
         var there = families.SelectMany(f => host.ListRoutes(f)).ToArray();
-        var services = request.ServiceMappings is null ? [] : GatewayShape.ServiceDestinations(request.ServiceCidrs);
-        var plan = GatewayPlan.Of(request.PodCidrs, request.ClusterCidrs, link.Index, there, services);
+        var plan = GatewayPlan.Of(request.PodCidrs, request.ClusterCidrs, link.Index, there, request.Features.SelectMany(f => f.GatewayRoutes));
         Addresses(request, plan, link, changes);
         if (!link.IsUp)
         {
@@ -62,16 +58,14 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         foreach (var family in families)
             Routes(request, plan, family, link, changes);
         Ruleset(request, plan, changes);
-        // After the rules, which load the conntrack module.
-        if (request.ServiceMappings is not null)
-            _settings.SizeConntrack(request.MinConntrackEntries, changes);
-        var servedBefore = there.Any(r => r.LinkIndex == link.Index && GatewayPlan.DestinationOf(r) is var to && to == ServicePortal.Link(to.IsV6));
-        _datagrams.Settle(request, servedBefore);
-        changes.AddRange(EgressRoutes.Reconcile(host, EgressOf(request)));
+        var network = new HostNetwork(host, connections, _settings, [.. there.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
+        foreach (var feature in request.Features)
+        {
+            feature.Apply(network, _applied.GetValueOrDefault(feature.GetType()));
+            _applied[feature.GetType()] = feature;
+        }
         return new GatewayMade(changes.ToImmutable(), [.. plan.Others.Select(Text)]);
     }
-
-    private static NodeEgress[] EgressOf(GatewayRequest request) => [.. (request.Egress ?? []).Select(e => new NodeEgress(e.Number.Value, e.Address.ToNet()))];
 
     private void Addresses(GatewayRequest request, GatewayPlan plan, Link link, ImmutableArray<string>.Builder changes)
     {
@@ -158,7 +152,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
 
     private void Ruleset(GatewayRequest request, GatewayPlan plan, ImmutableArray<string>.Builder changes)
     {
-        var text = NodeRuleset.Render(new NodeRulesetSpec
+        var spec = new NodeRulesetSpec
         {
             GatewayDevice = request.Interface.Value,
             ClusterCidrs = [.. request.ClusterCidrs.Select(ToNetwork)],
@@ -171,23 +165,10 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
             PortMappings = [.. request.HostPorts.Select(MappingOf)],
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
             OthersNetworks = [.. plan.Lans.Select(ToNetwork)],
-            Services = request.ServiceMappings is not { } mappings ? null : new NodeServices
-            {
-                Mappings = [.. mappings.Select(MappingOf)],
-                NodePortNetworks = [.. request.NodePortCidrs.Select(ToNetwork)],
-                Masqueraded = [ServicePortal.Client(false).ToNet(), ServicePortal.Client(true).ToNet()],
-            },
-            RefusedMac = request.RefusesForServices ? VirtualMac.OfRefused.ToString() : null,
-            EgressMac = request.Egress is null ? null : VirtualMac.OfAllEgress.ToString(),
-            Egress = EgressOf(request),
-        });
-        if (_table.Write(text))
+        };
+        if (_table.Write(NodeRuleset.Render(request.Features.Aggregate(spec, (rules, feature) => feature.AddRules(rules)))))
             changes.Add("nft table inet fabric replaced");
         HostPorts(request, changes);
-        // Their connections keep the translation that they have, and the new rules let none pass under another address than the one that it should have.
-        foreach (var gone in _egress.Except(request.Egress ?? []))
-            connections.ForgetTranslatedTo(gone.Address.ToNet());
-        _egress = request.Egress ?? [];
     }
 
     /// <summary>What host ports need besides their rules. It comes after them, so that no datagram finds the old way again.</summary>
@@ -218,16 +199,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         TargetPort = port.Port.ContainerPort,
     };
 
-    private static NodePortMapping MappingOf(ServiceMapping mapping) => new()
-    {
-        Protocol = mapping.Protocol switch { PolicyPort.Tcp => "tcp", PolicyPort.Udp => "udp", _ => "sctp" },
-        Port = mapping.Port,
-        Address = mapping.Address?.ToNet(),
-        Target = mapping.Target.ToNet(),
-        TargetPort = mapping.TargetPort,
-    };
-
-    private static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
+    internal static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
 
     public void Dispose() => _table.Dispose();
 }

@@ -21,9 +21,9 @@ internal sealed record GatewayPlan(
 
     /// <param name="gateway">The gateway device's index: routes through it are Fabric's.</param>
     /// <param name="there">The routes of the main table.</param>
-    /// <param name="services">Further destinations that the bridge serves.</param>
+    /// <param name="further">Destinations that features route to the gateway.</param>
     public static GatewayPlan Of(
-        ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs, int gateway, IEnumerable<Route> there, params IEnumerable<Cidr> services)
+        ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs, int gateway, IEnumerable<Route> there, params IEnumerable<Cidr> further)
     {
         ImmutableArray<Route> others = [.. there.Where(r => r.LinkIndex != gateway && LeadsInto(clusterCidrs, r))];
         ImmutableArray<Cidr> lans = [.. others.Where(IsLan).Select(DestinationOf).Distinct().Order()];
@@ -31,7 +31,7 @@ internal sealed record GatewayPlan(
         // A router can't know this node's pods better than the node.
         var own = podCidrs.Where(block => others.Any(o => !IsLan(o) && DestinationOf(o).Contains(block)));
         return new GatewayPlan(addresses,
-            [.. GatewayShape.Routes(podCidrs, [.. clusterCidrs, .. own, .. services]).Where(r => addresses.Any(a => a.Value == r.Source))], others, lans);
+            [.. GatewayShape.Routes(podCidrs, [.. clusterCidrs, .. own, .. further]).Where(r => addresses.Any(a => a.Value == r.Source))], others, lans);
     }
 
     public static Cidr DestinationOf(Route route) => new(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength);

@@ -8,7 +8,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>The kernel settings of the host that pods' traffic needs. For other devices, what was in force stays in force.</summary>
 /// <param name="changing">Told of each setting before it is changed.</param>
-internal sealed class GatewaySettings(RouteNetlink host, Sysctl sysctl, Action<SysctlChange>? changing)
+public sealed class GatewaySettings(RouteNetlink host, Sysctl sysctl, Action<SysctlChange>? changing)
 {
     private const string V4 = "net/ipv4/conf", V6 = "net/ipv6/conf";
 

@@ -154,27 +154,9 @@ public sealed record GatewayRequest(
     /// <summary>The Services' addresses, which are never the node's own.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
-    /// <summary>Whether the bridge serves Services, and leaves connections to those without endpoints to the host to refuse.</summary>
-    public bool RefusesForServices { get; init; }
-
-    /// <summary>
-    /// Where connections to Services by other addresses than ClusterIPs go. Null: the bridge serves neither the node itself nor clients outside.
-    /// </summary>
-    public ImmutableArray<ServiceMapping>? ServiceMappings { get; init; }
-
-    /// <summary>Which of the node's addresses have node ports; empty: all.</summary>
-    public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
-
-    /// <summary>The least size of the conntrack table where the bridge serves all Services; 0: its size and timeouts stay as they are.</summary>
-    public int MinConntrackEntries { get; init; }
-
-    /// <summary>The addresses of this node under which pods of the whole cluster leave it. Null: the cluster has no egress object.</summary>
-    public ImmutableArray<(EgressNumber Number, IpAddress Address)>? Egress { get; init; }
+    /// <summary>What features want of the host, each with a type of its own.</summary>
+    public ImmutableArray<IHostSetup> Features { get; init; } = [];
 }
-
-/// <summary>A place outside of the Services' CIDRs at which the node leads connections to a Service.</summary>
-/// <param name="Address">Null: the node's own addresses.</param>
-public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort);
 
 /// <summary>A port of the node that leads to a pod's address.</summary>
 public sealed record PodHostPort(HostPort Port, IpAddress Pod);

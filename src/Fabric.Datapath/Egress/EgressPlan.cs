@@ -4,16 +4,18 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
+using static Fabric.Datapath.Reconcile.FlowPlan;
 
 namespace Fabric.Datapath.Egress;
 
 /// <summary>The flows by which pods leave the cluster under a fixed address. Without an egress object in the cluster there are none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
-internal sealed class EgressPlan(BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ImmutableArray<Cidr> notMasqueraded)
+internal sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
 {
+    /// <summary>The kind of the owners of pods' flows.</summary>
+    private const string PodKind = "pod-egress";
+
     private static readonly bool[] s_families = [false, true];
 
     private readonly HashSet<PersistenceId> _owners = [];
@@ -21,8 +23,18 @@ internal sealed class EgressPlan(BridgeEvent.BridgeConfigured bridge, NetworkPar
     private EgressState _egress = EgressState.Empty;
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
     private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _tunnels;
+    private NetworkParameters? _network;
 
-    /// <summary>Brings these flows in a plan to a state.</summary>
+    public static CauseRule Causes { get; } =
+        new(EgressChanged.StreamKind, [EgressWay.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Ways.Select(w => w.Owner) : []);
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters)
+    {
+        (_network, _egress) = (network, EgressState.Empty);
+        _owners.Clear();
+        _pods.Clear();
+    }
+
     public Plan Update(Plan plan, NodeState state)
     {
         var egress = state.Egress;
@@ -48,6 +60,7 @@ internal sealed class EgressPlan(BridgeEvent.BridgeConfigured bridge, NetworkPar
 
     private void PlanWays(Plan.Builder plan, NodeState state, NodeName own)
     {
+        var (bridge, network) = (state.Bridge.Configured!, _network!);
         var peers = state.Tunnels.Values.Where(t => t.Key is null).ToDictionary(t => t.Peer, t => new Peer
         {
             Vteps = t.Vteps, PodCidrs = t.PodCidrs, CauseSet = CauseOf(Tunnel.Id(t.Peer)),
@@ -82,7 +95,7 @@ internal sealed class EgressPlan(BridgeEvent.BridgeConfigured bridge, NetworkPar
             _pods[attachment] = new PlannedPod(request, known, way?.Owner);
             var endpoint = new PodEndpoint { Port = port.OfPort!.Value, Mac = request.Mac, Addresses = [.. port.Addresses.Select(a => a.Address)] };
             Put(plan, OwnerOf(attachment), known is { Number: null } ? []
-                : [.. EgressFlows.ForPod(network, endpoint, way?.Number, CauseOf(way?.Owner ?? EgressChanged.Stream(own)))]);
+                : [.. EgressFlows.ForPod(_network!, endpoint, way?.Number, CauseOf(way?.Owner ?? EgressChanged.Stream(own)))]);
         }
         foreach (var gone in _pods.Keys.Where(a => !(state.Ports.TryGetValue(a, out var port) && port.IsWanted)).ToList())
         {
@@ -101,11 +114,6 @@ internal sealed class EgressPlan(BridgeEvent.BridgeConfigured bridge, NetworkPar
     }
 
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(PodKind, attachment.ToString());
-
-    /// <summary>The kind of the owners of pods' flows.</summary>
-    internal const string PodKind = "pod-egress";
-
-    private static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
 
     /// <param name="Known">Null: it is not known whether an object selects the pod.</param>
     /// <param name="Way">The owner of its object.</param>

@@ -29,6 +29,7 @@ public sealed class ListeningPortScanner(
 
     private static readonly TimeSpan KnownFor = TimeSpan.FromMinutes(1);
 
+    private readonly PolicyFlowSource _policies = plan.Sources.OfType<PolicyFlowSource>().Single();
     private readonly Dictionary<AttachmentId, long> _askedAt = [];
 
     /// <summary>What the flows of pods that are not looked into had dropped at the last look.</summary>
@@ -57,7 +58,7 @@ public sealed class ListeningPortScanner(
 
     private async Task LookAsync(CancellationToken cancellationToken)
     {
-        var waiting = plan.Waiting.ToDictionary(w => w.Flow, w => w.Attachment);
+        var waiting = _policies.Waiting.ToDictionary(w => w.Flow, w => w.Attachment);
         if (waiting.Count > 0)
         {
             try
@@ -77,12 +78,12 @@ public sealed class ListeningPortScanner(
         var ports = fold.State.Ports;
         foreach (var done in _askedAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= KnownFor).Select(a => a.Key).ToArray())
             _askedAt.Remove(done);
-        if (_askedAt.Count == 0 && plan.Servers.IsEmpty)
+        if (_askedAt.Count == 0 && _policies.Servers.IsEmpty)
             return;
         var asked = _askedAt.Keys.Select(a => (Attachment: a, ports[a].Request!.Sandbox)).ToArray();
         var found = await Task.Run(() => Array.ConvertAll(asked, a => KeyValuePair.Create(a.Attachment, read(a.Sandbox))), cancellationToken);
-        plan.Servers = plan.Servers.RemoveRange(plan.Servers.Keys.Where(a => !_askedAt.ContainsKey(a)))
-            .SetItems(found.Where(f => !f.Value.Equals(plan.Servers.GetValueOrDefault(f.Key))));
+        _policies.Servers = _policies.Servers.RemoveRange(_policies.Servers.Keys.Where(a => !_askedAt.ContainsKey(a)))
+            .SetItems(found.Where(f => !f.Value.Equals(_policies.Servers.GetValueOrDefault(f.Key))));
         reconciler.Wake();
     }
 

@@ -4,14 +4,12 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Policies;
 
 /// <summary>The flows of policies for a node's state. A change costs as much as the rules, pods and addresses that it touches.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
-/// <param name="logsDrops">See <see cref="FlowPlan.LogsDrops"/>.</param>
+/// <param name="logsDrops">Whether flows that drop may send the agent copies.</param>
 internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, bool logsDrops)
 {
     private readonly SharedFlows _flows = new(logsDrops);
@@ -32,7 +30,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, bool logsD
     private ulong? _cookie;
 
     /// <summary>Brings the policies' flows in a plan to a state.</summary>
-    /// <param name="servers">See <see cref="FlowPlan.Servers"/>.</param>
+    /// <param name="servers">See <see cref="PolicyFlowSource.Servers"/>.</param>
     public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodServers> servers)
     {
         var isSame = ReferenceEquals(state.Policies, _policies);
@@ -57,7 +55,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, bool logsD
         return builder.ToImmutable();
     }
 
-    /// <summary>See <see cref="FlowPlan.Waiting"/>.</summary>
+    /// <summary>See <see cref="PolicyFlowSource.Waiting"/>.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting =>
         from pod in _pods
         where pod.Value.Servers is null

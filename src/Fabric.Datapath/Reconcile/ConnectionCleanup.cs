@@ -7,13 +7,13 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Flushes the connections that an address's next owner would inherit, and those to removed endpoints of UDP Services.</summary>
+/// <summary>Flushes the connections that an address's next owner would inherit, and those that a changed group has made stale.</summary>
 /// <remarks>
 /// A flush reads the whole conntrack table, so it runs beside the reconciler's passes, and all that accumulates meanwhile shares the next one. Lives on the
 /// event loop.
 /// </remarks>
 /// <param name="ended">Called when a flush has ended, so that a pass begins the next one.</param>
-internal sealed class ConnectionCleanup(ISwitch ovs, Action ended)
+internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action ended)
 {
     private readonly HashSet<(AttachmentId, int)> _flushed = [];
     private readonly List<CtFlush> _stale = [];
@@ -68,14 +68,12 @@ internal sealed class ConnectionCleanup(ISwitch ovs, Action ended)
         ended();
     }
 
-    private static IEnumerable<ZonedAddress> AddressesOf(PortState port, BridgeEvent.BridgeConfigured bridge, NodeState state)
+    private IEnumerable<ZonedAddress> AddressesOf(PortState port, BridgeEvent.BridgeConfigured bridge, NodeState state)
     {
         // A port whose network the node has left has no zone. Its connections were flushed before the node left.
         if (state.ZoneOf(port, bridge) is not { } own)
             return [];
-        int[] zones = own != bridge.ConntrackZone || state.Services.Scope == ServiceScope.Off
-            ? [own]
-            : [own, ConntrackLayout.ServiceZone, ConntrackLayout.MasqueradeZone];
+        int[] zones = [own, .. own == bridge.ConntrackZone ? plan.Sources.SelectMany(source => source.ConntrackZones) : []];
         return zones.SelectMany(_ => port.Addresses, (zone, address) => new ZonedAddress((ushort)zone, address.Address));
     }
 

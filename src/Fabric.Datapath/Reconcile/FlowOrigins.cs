@@ -1,9 +1,5 @@
-using System.Globalization;
+using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath.Egress;
-using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -13,19 +9,19 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>
 /// In memory, fed by the fold. Look up causes when you take a state: later they may belong to a newer state. Lives on the event loop.
 /// </remarks>
-public sealed class FlowOrigins
+public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
 {
-    /// <summary>More owners of policies' flows than a change of a few objects has. Of a larger one, all flows have the same cause.</summary>
-    private const int MostOfPolicies = 10_000;
+    /// <summary>More owners than a change of a few objects has. Of a larger change, all flows have the feature's last event as their cause.</summary>
+    private const int MaxRecent = 10_000;
 
+    private readonly CauseRule[] _rules = [.. rules];
     private readonly Dictionary<PersistenceId, EventCause> _byOwner = [];
 
-    /// <summary>The same for the parts of policies, as far as they are known.</summary>
-    private readonly Dictionary<PersistenceId, EventCause> _ofPolicies = [];
+    /// <summary>The same for the owners of features' flows that have changed recently.</summary>
+    private readonly Dictionary<PersistenceId, EventCause> _recent = [];
 
-    private PersistenceId? _policies;
-
-    private PersistenceId? _egress;
+    /// <summary>The last event of a feature, by the kinds of its owners.</summary>
+    private readonly Dictionary<string, EventCause> _byKind = new(StringComparer.Ordinal);
 
     /// <summary>The agent's last start, or a later loss of Open vSwitch: the reason to compare everything anew.</summary>
     public EventCause Interruption { get; private set; } = EventCause.None;
@@ -40,15 +36,8 @@ public sealed class FlowOrigins
             case TunnelEvent or BridgeEvent.BridgeConfigured:
                 _byOwner[envelope.Stream] = CauseBy(envelope);
                 break;
-            case PoliciesChanged policies:
-                _policies = policies.Source;
-                _byOwner[policies.Source] = CauseBy(envelope);
-                ApplyPolicies(after, policies, CauseBy(envelope));
-                break;
-            case EgressChanged egress:
-                _egress = egress.Source;
-                foreach (var owner in egress.Ways.Select(w => w.Owner).Append(egress.Source))
-                    _byOwner[owner] = CauseBy(envelope);
+            case IObservedEvent seen when Array.Find(_rules, r => r.StreamKind == seen.Source.Kind) is { } rule:
+                ApplyFeature(rule, seen, after, CauseBy(envelope));
                 break;
             case NetworkEvent network:
                 _byOwner[FlowPlan.OwnerOf(network.Network)] = CauseBy(envelope);
@@ -64,18 +53,11 @@ public sealed class FlowOrigins
     {
         foreach (var owner in owners)
         {
-            if (_ofPolicies.TryGetValue(owner, out var cause))
-                return cause;
-            if (_byOwner.TryGetValue(StreamOf(owner), out cause))
+            if ((_recent.GetValueOrDefault(owner) ?? _byOwner.GetValueOrDefault(owner) ?? _byKind.GetValueOrDefault(owner.Kind)) is { } cause)
                 return cause;
         }
-        // What a node serves for Services has a journal of its own.
-        return owners.Count > 0 && owners.All(o => o.Kind == FrontendPlan.Kind) ? EventCause.None : Interruption;
+        return owners.Count > 0 && owners.All(o => _rules.Any(r => r.StreamKind is null && r.OwnerKinds.Contains(o.Kind))) ? EventCause.None : Interruption;
     }
-
-    /// <summary>All flows of policies follow from one stream, and so do those that lead pods to egress objects.</summary>
-    private PersistenceId StreamOf(PersistenceId owner) =>
-        (owner.Kind switch { PolicyOwner.Kind => _policies, EgressPlan.PodKind => _egress, _ => null }) ?? owner;
 
     /// <summary>
     /// The entities that flows on the bridge belong to, by the flows' cookies. Only entities to which something has happened lately are known.
@@ -83,26 +65,21 @@ public sealed class FlowOrigins
     public IEnumerable<PersistenceId> OwnersOf(IEnumerable<ulong> cookies)
     {
         var causes = cookies.Select(c => Cookie.TryRead(c, out var ours) ? (long)ours.CauseSet : 0).ToHashSet();
-        return causes.Count == 0 ? [] : _byOwner.Keys.Where(o => causes.Contains(CauseSet.Of(o).Id));
+        return causes.Count == 0 ? [] : _byOwner.Keys.Concat(_recent.Keys).Where(o => causes.Contains(CauseSet.Of(o).Id));
     }
 
-    /// <summary>Several changes of policies may reach the bridge together, and each flow is the work of one of them.</summary>
-    private void ApplyPolicies(NodeState after, PoliciesChanged change, EventCause cause)
+    /// <summary>Several events of a feature may reach the bridge together, and each flow is the work of one of them.</summary>
+    private void ApplyFeature(CauseRule rule, IObservedEvent e, NodeState after, EventCause cause)
     {
-        var peers = change.Sets.SelectMany(s => s.Added.Concat(s.Removed)).Select(p => PolicyOwner.Of(p.Block)).Distinct().Take(MostOfPolicies).ToArray();
-        if (_ofPolicies.Count + peers.Length >= MostOfPolicies)
-            _ofPolicies.Clear();
-        if (peers.Length == MostOfPolicies)
-            return;
-        var pods = change.Pods.Select(p => p.Key).Concat(change.FreedPods).ToHashSet(StringComparer.Ordinal);
-        var addresses = after.Ports.Values.Where(p => p.Request?.Pod is { } pod
-            && pods.Contains(PodPolicies.KeyOf(pod.Namespace, pod.Name, p.Request.Virtual?.Network))).SelectMany(p => p.Addresses);
-        foreach (var owner in peers.Concat(change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Select(OwnerOf))
-                     .Concat(addresses.Select(a => PolicyOwner.Of(new Cidr(a.Address, a.Address.Width)))))
-            _ofPolicies[owner] = cause;
+        _byOwner[e.Source] = cause;
+        foreach (var kind in rule.OwnerKinds)
+            _byKind[kind] = cause;
+        var owners = rule.ChangedBy(e, after).Distinct().Take(MaxRecent).ToArray();
+        if (_recent.Count + owners.Length >= MaxRecent)
+            _recent.Clear();
+        foreach (var owner in owners.Length < MaxRecent ? owners : [])
+            _recent[owner] = cause;
     }
-
-    private static PersistenceId OwnerOf(uint rule) => new(PolicyOwner.Kind, rule.ToString(CultureInfo.InvariantCulture));
 
     private void ApplyPort(NodeState before, NodeState after, EventEnvelope envelope)
     {
@@ -116,6 +93,12 @@ public sealed class FlowOrigins
 
     private static EventCause CauseBy(EventEnvelope e) => new(e.Correlation, new Causation(e.Stream, e.SequenceNr));
 }
+
+/// <summary>Says which events cause a feature's flows.</summary>
+/// <param name="StreamKind">The kind of the feature's observed stream. Null if its events are in another journal, so its flows have no cause here.</param>
+/// <param name="OwnerKinds">The kinds of its flows' owners.</param>
+/// <param name="ChangedBy">The owners that an event changes, given the state after it. Any other owner has the stream's last event as its cause.</param>
+public sealed record CauseRule(string? StreamKind, ImmutableArray<string> OwnerKinds, Func<IEvent, NodeState, IEnumerable<PersistenceId>> ChangedBy);
 
 /// <summary>The cause that an event is recorded with: the correlation of the request, and the event that led to it.</summary>
 public sealed record EventCause(CorrelationId Correlation, Causation? Causation)

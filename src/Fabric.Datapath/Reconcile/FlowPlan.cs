@@ -1,13 +1,10 @@
+global using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
+    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 using System.Collections.Immutable;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -16,7 +13,7 @@ namespace Fabric.Datapath.Reconcile;
 /// Each attachment takes several passes. Most of them find nothing changed, and get the same plan object. If one port among hundreds has changed,
 /// each of the others costs one comparison. Not thread-safe; lives on the event loop.
 /// </remarks>
-public sealed class FlowPlan
+public sealed class FlowPlan(IEnumerable<IFlowSource> sources, IPeerTransport peers)
 {
     internal const string NetworkKind = "network";
 
@@ -29,41 +26,22 @@ public sealed class FlowPlan
     private readonly Dictionary<NetworkName, (NetworkEvent.NetworkJoined Joined, NetworkParameters Parameters)> _networks = [];
     private ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>? _networksSeen;
     private ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>? _networkTunnelsSeen;
-    private PolicyPlan? _policies;
-    private FrontendPlan? _frontends;
-    private EgressPlan? _egress;
-    private ServiceScope _scope;
     private NetworkParameters? _network;
-    private BridgeEvent.BridgeConfigured? _configured;
-    private bool _logsDrops;
+    private (BridgeEvent.BridgeConfigured? Bridge, bool HasMeters) _started;
 
-    /// <summary>Whether pods and rules that ask for it have their drops logged.</summary>
-    public bool LogsDrops { get; set; }
+    public ImmutableArray<IFlowSource> Sources { get; } = [.. sources];
 
-    /// <summary>Which of the node's addresses have node ports, where the bridge serves these; empty: all.</summary>
-    public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
+    /// <summary>Whether features may use meters. The reconciler sets it.</summary>
+    public bool HasMeters { get; set; }
 
-    /// <summary>Destinations outside of the cluster that see the pods' own addresses, and that pods reach from their own node.</summary>
-    public ImmutableArray<Cidr> NotMasqueraded { get; init; } = [];
-
-    /// <summary>The pods of which it is known at which ports they have servers. A connection of another one that the tracker has lost waits.</summary>
-    public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;
-
-    /// <summary>The flows that drop what waits for <see cref="Servers"/>, each with the pod's attachment.</summary>
-    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _policies?.Waiting ?? [];
-
-    /// <summary>The flows by which policies select an attachment, as of the last plan.</summary>
-    internal IEnumerable<FlowKey> PolicyFlowsOf(AttachmentId attachment) => _policies?.FlowsOf(attachment) ?? [];
-
-    /// <summary>The numbers of the rules that share a flow of policies, as of the last plan.</summary>
-    internal IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _policies?.RulesOf(owner, flow) ?? [];
+    internal IEnumerable<IRefusalSource> RefusalSources => Sources.OfType<IRefusalSource>();
 
     /// <summary>The flows by the entity that is their cause; one whose input is unchanged since the last call gets the very same array.</summary>
     public Plan For(NodeState state)
     {
         if (state.Bridge.Configured is not { } bridge)
             return Plan.Empty;
-        if (!ReferenceEquals(bridge, _configured) || (LogsDrops, state.Services.Scope) != (_logsDrops, _scope))
+        if (!ReferenceEquals(bridge, _started.Bridge) || HasMeters != _started.HasMeters || Sources.Any(source => source.IsOutdated(state)))
             StartOver(bridge, state);
         if (!ReferenceEquals(state.Networks, _networksSeen))
             PlanNetworks(bridge, state.Networks);
@@ -73,23 +51,18 @@ public sealed class FlowPlan
             PlanNetworkTunnels(state.NetworkTunnels);
         if (!ReferenceEquals(state.Ports, _portsSeen))
             PlanPorts(state.Ports);
-        if (_frontends is { } frontends)
-            _plan = frontends.Update(_plan, state.Services);
-        _plan = _egress!.Update(_plan, state);
-        return _plan = _policies!.Update(_plan, state, Servers);
+        foreach (var source in Sources)
+            _plan = source.Update(_plan, state);
+        return _plan;
     }
 
     // Everything depends on the bridge's parameters.
     private void StartOver(BridgeEvent.BridgeConfigured bridge, NodeState state)
     {
-        _configured = bridge;
+        _started = (bridge, HasMeters);
         _network = NetworkOf(bridge);
-        _logsDrops = LogsDrops;
-        _scope = state.Services.Scope;
-        _frontends = _scope == ServiceScope.Off ? null : new FrontendPlan(
-            bridge, _network, state.Agent is { } agent ? CauseOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, NodePortCidrs);
-        _policies = new PolicyPlan(bridge, LogsDrops);
-        _egress = new EgressPlan(bridge, _network, NotMasqueraded);
+        foreach (var source in Sources)
+            source.Start(state, _network, HasMeters);
         _ports.Clear();
         _tunnels.Clear();
         _networks.Clear();
@@ -146,10 +119,7 @@ public sealed class FlowPlan
                 continue;
             var owner = Tunnel.Id(peer);
             _tunnels[peer] = (tunnel, owner);
-            plan[owner] = Planned(PeerFlows.For(_network!, new Peer
-            {
-                Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, Key = tunnel.Key, CauseSet = CauseOf(owner),
-            }));
+            plan[owner] = Planned(peers.FlowsOf(_network!, tunnel, CauseOf(owner)));
         }
         if (_tunnels.Count > tunnels.Count)
         {
@@ -215,11 +185,11 @@ public sealed class FlowPlan
                 Port = port.OfPort!.Value,
                 Mac = port.Request!.Mac,
                 Addresses = [.. port.Addresses.Select(a => a.Address)],
-                Meter = Reconciler.MeterOf(port)?.Id,
+                Meter = MeterReconciler.MeterOf(port)?.Id,
                 CauseSet = CauseOf(owner),
             };
             plan[owner] = Planned([.. PodFlows.For(network, pod), .. UplinkFlows.ForPod(network, pod), .. TransitFlows.ForPod(network, pod),
-                .. _scope != ServiceScope.Off && ReferenceEquals(network, _network) ? ServiceFlows.ForPod(network, pod) : []]);
+                .. ReferenceEquals(network, _network) ? Sources.SelectMany(source => source.ForPod(network, pod)) : []]);
         }
         if (_ports.Count > wanted)
         {
@@ -239,7 +209,7 @@ public sealed class FlowPlan
 
     private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
-    private static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
+    internal static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
 
     /// <summary>
     /// A virtual network's parameters. It shares only the tunnel port, the overlay's UDP port and this node's VTEPs with the default network.

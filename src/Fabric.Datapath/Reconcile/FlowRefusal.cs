@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -13,7 +11,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <param name="Reason">Open vSwitch's error, and the flow.</param>
 public sealed record FlowRefusal(string Kind, string? Namespace, string Name, string Reason)
 {
-    public const string Pod = "Pod", Service = "Service", Network = "Network";
+    public const string Pod = "Pod", Network = "Network";
 
     public override string ToString() => $"Open vSwitch refused flows of {Kind} {(Namespace is null ? "" : $"{Namespace}/")}{Name}: {Reason}";
 
@@ -24,7 +22,7 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
             .DistinctBy(r => (r.Kind, r.Namespace, r.Name)),
     ];
 
-    /// <summary>Why an attachment would not work, or not be isolated as its policies say; null if none of its flows is refused.</summary>
+    /// <summary>Why an attachment would not work, or not be filtered; null if none of its flows is refused.</summary>
     internal static string? Of(AttachmentId attachment, ImmutableArray<RefusedPart> parts, NodeState state, FlowPlan plan)
     {
         if (parts.IsEmpty)
@@ -34,31 +32,20 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
             Port.Id(attachment), state.Bridge.Configured is { } bridge ? Bridge.Id(bridge.Bridge) : null,
             state.Ports.GetValueOrDefault(attachment)?.Request?.Virtual is { } network ? FlowPlan.OwnerOf(network.Network) : null,
         ];
-        var policies = plan.PolicyFlowsOf(attachment).ToHashSet();
-        return parts.FirstOrDefault(part => owners.Contains(part.Owner) || part.Flows.Any(f => policies.Contains(f.Flow.Key))) is { } found
+        var filters = plan.RefusalSources.SelectMany(source => source.FiltersOf(attachment)).ToHashSet();
+        return parts.FirstOrDefault(part => owners.Contains(part.Owner) || part.Flows.Any(f => filters.Contains(f.Flow.Key))) is { } found
             ? Of([found], state, plan)[0].ToString()
             : null;
     }
 
-    private static IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state, FlowPlan plan)
+    /// <summary>The refusal for the pod of a port; none if the port has no pod.</summary>
+    internal static IEnumerable<FlowRefusal> OfPod(PortState? port, string reason) =>
+        port?.Request?.Pod is { } pod ? [new FlowRefusal(Pod, pod.Namespace, pod.Name, reason)] : [];
+
+    private static IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state, FlowPlan plan) => part.Owner.Kind switch
     {
-        var key = part.Owner.Key;
-        return part.Owner.Kind switch
-        {
-            Port.PersistenceKind => OfPod(state.Ports.GetValueOrDefault(AttachmentId.Parse(key))),
-            FlowPlan.NetworkKind => [new FlowRefusal(Network, null, key, part.Reason)],
-            FrontendPlan.Kind when FrontendPlan.FrontendOf(part.Owner, state.Services) is { } frontend =>
-                [new FlowRefusal(Service, frontend.Namespace, frontend.Name, part.Reason)],
-            PolicyOwner.Kind => part.Flows.SelectMany(OfPolicies),
-            _ => [],
-        };
-
-        IEnumerable<FlowRefusal> OfPod(PortState? port) => port?.Request?.Pod is { } pod ? [new FlowRefusal(Pod, pod.Namespace, pod.Name, part.Reason)] : [];
-
-        // A flow that isolates a pod belongs to no single rule.
-        IEnumerable<FlowRefusal> OfPolicies(PlannedFlow flow) =>
-            plan.RulesOf(part.Owner, flow.Flow.Key).Select(state.Policies.Rules.GetValueOrDefault).OfType<PolicyRule>().ToArray() is { Length: > 0 } rules
-                ? rules.Select(rule => new FlowRefusal(rule.Policy.Kind, rule.Policy.Namespace, rule.Policy.Name, part.Reason))
-                : state.Ports.Where(port => plan.PolicyFlowsOf(port.Key).Contains(flow.Flow.Key)).SelectMany(port => OfPod(port.Value));
-    }
+        Port.PersistenceKind => OfPod(state.Ports.GetValueOrDefault(AttachmentId.Parse(part.Owner.Key)), part.Reason),
+        FlowPlan.NetworkKind => [new FlowRefusal(Network, null, part.Owner.Key, part.Reason)],
+        _ => plan.RefusalSources.SelectMany(source => source.ObjectsOf(part, state)),
+    };
 }

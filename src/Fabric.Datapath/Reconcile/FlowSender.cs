@@ -1,12 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
-using Fabric.Datapath.Services;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -14,34 +10,34 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>
 /// Open vSwitch names only the first refused message. Halving finds k refused parts among n with O(k log n) bundles, and sends each part O(log n) times.
 /// </remarks>
-internal sealed class FlowSender(ISwitch ovs)
+internal sealed class FlowSender(ISwitch ovs, IEnumerable<IRefusalSource> sources)
 {
     /// <param name="plan">Names the owners of the added flows.</param>
     /// <returns>What is not on the bridge. All removals have taken effect.</returns>
     /// <exception cref="SwitchException">The session failed, and it is not known what took effect.</exception>
     public async Task<ImmutableArray<RefusedPart>> SendAsync(
-        ImmutableArray<Flow> removed, ImmutableArray<Flow> added, GroupChange groups, Plan plan, CancellationToken cancellationToken)
+        ImmutableArray<Flow> removed, ImmutableArray<Flow> added, PlannedGroups groups, Plan plan, CancellationToken cancellationToken)
     {
-        if (await TrySendAsync(removed, added, groups, cancellationToken) is null)
+        if (await TrySendAsync(removed, added, groups.Change, cancellationToken) is null)
             return [];
         var rest = added.ToHashSet();
         var refused = ImmutableArray.CreateBuilder<RefusedPart>();
-        // Policies stay one bundle unless the refusal is theirs, and come first, so that no pod forwards before its policies hold.
-        foreach (var kind in PartsOf(plan, rest, groups).GroupBy(part => part.Owner.Kind).OrderBy(kind => kind.Key != PolicyOwner.Kind).ToArray())
+        // Filters stay one bundle unless the refusal is theirs, and come first, so that no pod forwards before they hold.
+        foreach (var kind in PartsOf(plan, rest, groups).GroupBy(part => part.Owner.Kind).OrderBy(kind => !IsFilter(kind.First().Owner)).ToArray())
             await SendOrSplitAsync([.. kind], refused, cancellationToken);
-        await ovs.ChangeFlowsAsync(removed, [.. added.Where(rest.Contains)], groups with { Set = [] }, cancellationToken);
+        await ovs.ChangeFlowsAsync(removed, [.. added.Where(rest.Contains)], new GroupChange([], groups.Deleted), cancellationToken);
         return refused.ToImmutable();
     }
 
-    /// <summary>An owner's flows and groups work only together. The flows of a policy's owner serve many rules and pods, so each is a part.</summary>
+    /// <summary>An owner's flows and groups work only together. Filters serve many rules and pods, so each is a part.</summary>
     /// <param name="added">Loses the flows that have an owner in the plan.</param>
-    private static IEnumerable<BundlePart> PartsOf(Plan plan, HashSet<Flow> added, GroupChange groups)
+    private IEnumerable<BundlePart> PartsOf(Plan plan, HashSet<Flow> added, PlannedGroups groups)
     {
-        var groupsOf = groups.Set.ToLookup(FrontendPlan.OwnerOf);
+        var groupsOf = groups.Set.ToLookup(g => g.Owner, g => g.Group);
         foreach (var owner in plan.Keys.Union(groupsOf.Select(g => g.Key)))
         {
             ImmutableArray<PlannedFlow> flows = [.. plan.GetValueOrDefault(owner, []).Where(flow => added.Remove(flow.Flow))];
-            if (owner.Kind == PolicyOwner.Kind)
+            if (IsFilter(owner))
             {
                 foreach (var flow in flows)
                     yield return new BundlePart(owner, [flow], []);
@@ -52,6 +48,8 @@ internal sealed class FlowSender(ISwitch ovs)
             }
         }
     }
+
+    private bool IsFilter(PersistenceId owner) => sources.Any(source => source.IsFilter(owner));
 
     private async Task SendOrSplitAsync(BundlePart[] parts, ImmutableArray<RefusedPart>.Builder refused, CancellationToken cancellationToken)
     {

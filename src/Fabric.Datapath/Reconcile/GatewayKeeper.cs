@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -12,9 +11,8 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Repeats every minute, so that a deleted route comes back. A change of the state that does not concern the gateway, such
 /// as a pod's without host ports, causes no work.
 /// </remarks>
-/// <param name="nodePorts">Which of the node's addresses have node ports; empty: all.</param>
-public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded, ImmutableArray<Cidr> services,
-    ImmutableArray<Cidr> nodePorts, TimeProvider time, AgentLog log)
+public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded, ImmutableArray<Cidr> serviceCidrs,
+    IEnumerable<HostFeature> features, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 
@@ -30,15 +28,9 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
     private readonly List<TaskCompletionSource> _waiting = [];
 
     // The input of the last success. The state is immutable, so the same object has the same content.
-    private (BridgeEvent.BridgeConfigured Bridge, object Tunnels, ServiceScope Services, ImmutableArray<ServiceMapping>? Mappings,
-        ImmutableArray<PodHostPort> HostPorts, object Egress, long At)? _done;
-
-    private readonly HostMappings _mappings = new();
+    private (BridgeEvent.BridgeConfigured Bridge, object Tunnels, GatewayRequest Request, long At)? _done;
 
     private (object Ports, ImmutableArray<PodHostPort> HostPorts)? _hostPorts;
-
-    /// <inheritdoc cref="GatewayRequest.MinConntrackEntries"/>
-    public int MinConntrackEntries { get; init; }
 
     /// <summary>Why the gateway is not as it should be; null if it is.</summary>
     public string? Fault { get; private set; } = "not configured yet";
@@ -119,18 +111,17 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
 
     private bool IsDone(BridgeEvent.BridgeConfigured bridge) => _done is { } done
         && ReferenceEquals(done.Bridge, bridge) && ReferenceEquals(done.Tunnels, fold.State.Tunnels)
-        && done.Services == fold.State.Services.Scope && done.Mappings == _mappings.For(bridge, fold.State.Services)
-        && done.HostPorts.SequenceEqual(HostPorts()) && ReferenceEquals(done.Egress, fold.State.Egress.Ways)
+        && done.Request.HostPorts.SequenceEqual(HostPorts()) && done.Request.Features.SequenceEqual(Setups())
         && time.GetElapsedTime(done.At) < RepeatAfter;
 
     private async Task<KernelException?> TryAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
+        var request = RequestFor(bridge);
         // Set this before the work, so that its end does not overwrite a Repeat that came meanwhile.
-        _done = (bridge, fold.State.Tunnels, fold.State.Services.Scope, _mappings.For(bridge, fold.State.Services), HostPorts(), fold.State.Egress.Ways,
-            time.GetTimestamp());
+        _done = (bridge, fold.State.Tunnels, request, time.GetTimestamp());
         try
         {
-            var made = await kernel.ConfigureGatewayAsync(RequestFor(bridge), cancellationToken);
+            var made = await kernel.ConfigureGatewayAsync(request, cancellationToken);
             foreach (var change in made.Changes)
                 log.Info(change);
             Tell(made.Others);
@@ -191,17 +182,9 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
         [.. bridge.Vteps.Concat(fold.State.Tunnels.Values.SelectMany(t => t.Vteps)).Distinct().Order()])
     {
         HostPorts = HostPorts(),
-        ServiceCidrs = services,
-        RefusesForServices = fold.State.Services.Scope != ServiceScope.Off,
-        ServiceMappings = _mappings.For(bridge, fold.State.Services),
-        NodePortCidrs = nodePorts,
-        MinConntrackEntries = MinConntrackEntries,
-        Egress = fold.State.Egress.IsEmpty ? null :
-        [
-            .. from way in fold.State.Egress.Ways.Values
-               from exit in way.Exits
-               where exit.Node is { } holder && holder == fold.State.Agent?.Node
-               select (way.Number, exit.Address),
-        ],
+        ServiceCidrs = serviceCidrs,
+        Features = Setups(),
     };
+
+    private ImmutableArray<IHostSetup> Setups() => [.. features.Select(feature => feature(fold.State))];
 }

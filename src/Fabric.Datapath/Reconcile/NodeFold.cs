@@ -6,7 +6,7 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Keeps <see cref="NodeState"/> in step with the journal, and notifies those who wait for it.</summary>
 /// <remarks>Lives on the event loop. The state is immutable, so a reader may keep it as long as it likes.</remarks>
-public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcClock clock)
+public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcClock clock, params IEnumerable<CauseRule> causes)
 {
     /// <summary>A snapshot of the fold is stored after this many events, so that recovery reads at most that many.</summary>
     public const int SnapshotEvery = 10_000;
@@ -18,7 +18,7 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
     public NodeState State { get; private set; } = NodeState.Initial;
 
     /// <summary>What led to the state's flows.</summary>
-    public FlowOrigins Origins { get; } = new();
+    public FlowOrigins Origins { get; } = new(causes);
 
     public INodeJournal Journal { get; } = journal;
 

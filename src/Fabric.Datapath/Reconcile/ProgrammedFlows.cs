@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 

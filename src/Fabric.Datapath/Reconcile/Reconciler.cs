@@ -3,8 +3,6 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -16,27 +14,26 @@ namespace Fabric.Datapath.Reconcile;
 /// Ports and flows change only through this class. So it repairs the effects of crashes, restarts of Open vSwitch, manual changes and lost messages.
 /// Lives on the event loop.
 /// </remarks>
-public sealed partial class Reconciler
+public sealed class Reconciler
 {
     private readonly ISwitch _switch;
     private readonly NodeFold _fold;
     private readonly FlowPlan _plan;
-    private readonly IEntityHost _host;
     private readonly TimeProvider _time;
     private readonly IReconcileObserver _observer;
     private readonly ReconcileWaiters _waiters;
     private readonly SwitchPatience _patience;
     private readonly PodPorts _ports;
-    private readonly FlowSender _sender;
+    private readonly ReconcileLog _log;
+    private readonly FlowProgrammer _flows;
+    private readonly MeterReconciler _meters;
+    private readonly PathMonitor _paths;
     private readonly ConnectionCleanup _connections;
-    private readonly RefusedFlows _refusedFlows = new();
     private readonly AsyncSignal _wake = new();
     private readonly Dictionary<AttachmentId, CorrelationId> _detachedEarly = [];
     private bool _needsResync = true;
     private bool _wasInStep;
-    private bool _hasRecorded;
     private bool _auditDue;
-    private string _lastDrift = "";
     private bool _stopping;
     private CancellationToken _running;
     private long _lostAt;
@@ -47,21 +44,22 @@ public sealed partial class Reconciler
         _switch = ovs;
         _fold = fold;
         _plan = plan;
-        _host = host;
         _time = time;
         _observer = observer;
         _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(fold, ovs, this);
         _patience = new SwitchPatience(time, Loop);
         _ports = new PodPorts(ovs, Wanted);
-        _sender = new FlowSender(ovs);
-        _connections = new ConnectionCleanup(ovs, OnFlushed);
+        _connections = new ConnectionCleanup(ovs, plan, OnFlushed);
+        _log = new ReconcileLog(fold, host, _detachedEarly, time, observer);
+        _flows = new FlowProgrammer(ovs, fold, plan, new ProgrammedGroups(plan, _connections, AuditNow), _log, time, observer);
+        _meters = new MeterReconciler(ovs, plan);
+        _paths = new PathMonitor(ovs, _log, observer, Wake);
         ovs.Changed = OnSwitchChanged;
-        ovs.FlowsMeddled = OnFlowsMeddled;
     }
 
     /// <summary>What is known to be programmed.</summary>
-    public ProgrammedFlows Programmed { get; } = new();
+    public ProgrammedFlows Programmed => _flows.Programmed;
 
     /// <summary>The ordering of the newest state that ports and flows agree with.</summary>
     public long ReconciledOrdering { get; private set; }
@@ -76,7 +74,7 @@ public sealed partial class Reconciler
     public string? Fault { get; private set; }
 
     /// <summary>The objects whose flows Open vSwitch refuses. Each is tried again when it changes, and at every audit.</summary>
-    public ImmutableArray<FlowRefusal> Refusals { get; private set; } = [];
+    public ImmutableArray<FlowRefusal> Refusals => _flows.Refusals;
 
     /// <summary>Cancelled once Open vSwitch has been away for so long that nobody should wait for it any more.</summary>
     public CancellationToken SwitchOverdue => _patience.Overdue;
@@ -87,8 +85,8 @@ public sealed partial class Reconciler
     /// <summary>Whether drift is repaired (the default) or only reported.</summary>
     public bool RepairsDrift { get; init; } = true;
 
-    /// <summary>Whether what policies drop is logged where these ask for it. The datapath must have meters.</summary>
-    public bool LogsDrops { get; init; }
+    /// <summary>Whether the paths to peers are watched by BFD.</summary>
+    public bool WatchesPaths { get; init; }
 
     /// <summary>How often the bridge's flows are read and compared even if nothing has happened.</summary>
     public TimeSpan AuditInterval { get; init; } = TimeSpan.FromSeconds(30);
@@ -127,7 +125,7 @@ public sealed partial class Reconciler
     internal bool IsReplacement(SwitchPort port) => _ports.IsReplacement(port);
 
     /// <summary>Why the attachment can't have its flows, or null.</summary>
-    internal string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refusedFlows.Parts, _fold.State, _plan);
+    internal string? RefusalOf(AttachmentId attachment) => _flows.RefusalOf(attachment);
 
     /// <summary>Whether the connections of a detaching attachment's addresses have been flushed.</summary>
     internal bool HasFlushed(AttachmentId attachment) =>
@@ -157,6 +155,14 @@ public sealed partial class Reconciler
         return FlowComparison.Of(actual, flows).IsEqual;
     }
 
+    /// <summary>Reads the bridge's flows and repairs what differs; completes after that.</summary>
+    public async Task AuditAsync(CancellationToken cancellationToken)
+    {
+        var done = _waiters.NextAuditAsync(cancellationToken);
+        AuditNow();
+        await done;
+    }
+
     /// <summary>Reconciles until cancelled.</summary>
     /// <exception cref="SwitchException">
     /// Open vSwitch's configuration leaves no room for the bridge, and this agent has not worked with it before. Only an operator can change that.
@@ -164,10 +170,8 @@ public sealed partial class Reconciler
     /// </exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var audit = _time.CreateTimer(static self => ((Reconciler)self!).AuditRegularly(), this, AuditInterval, AuditInterval);
-        using var early = _time.CreateTimer(
-            static self => ((Reconciler)self!).AuditEarly(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _early = early;
+        using var audits = new AuditTimer(AuditInterval, _time, Loop, AuditNow);
+        _switch.FlowsMeddled = audits.FlowsChangedByOthers;
         // A session that is lost while the agent stops is not reported.
         await using var stopping = cancellationToken.Register(static self => ((Reconciler)self!)._stopping = true, this);
         _running = cancellationToken;
@@ -197,13 +201,19 @@ public sealed partial class Reconciler
     private SynchronizationContext Loop { get; } = SynchronizationContext.Current
         ?? throw new InvalidOperationException("a reconciler must be created on the event loop that it runs on");
 
+    private void AuditNow()
+    {
+        _auditDue = true;
+        Wake();
+    }
+
     private void OnSwitchChanged()
     {
         if (!_switch.IsConnected)
             Lost("the connection to Open vSwitch was lost");
         else if (_switch.BridgeFault is { } fault)
             Lost(fault);
-        TellOfPaths();
+        _paths.Report();
         _waiters.Settle();
         Wake();
     }
@@ -221,7 +231,7 @@ public sealed partial class Reconciler
             _lostAt = _time.GetTimestamp();
             _lostBecause = reason;
             _observer.SwitchLost(reason);
-            RecordLife(new NodeEvent.SwitchLost(reason));
+            _log.Record(new NodeEvent.SwitchLost(reason));
         }
         _needsResync = true;
         _patience.Lost();
@@ -233,37 +243,39 @@ public sealed partial class Reconciler
         var (isAudit, resynced) = (_auditDue, false);
         _auditDue = false;
         _waiters.AuditBegins();
-        _metersMayDiffer |= isAudit || !IsInStep;
+        _meters.MayDiffer |= isAudit || !IsInStep;
         if (!IsInStep)
         {
-            _refusedFlows.RetryAll();
+            _flows.RetryRefused();
             await _switch.ConnectAsync(bridge, cancellationToken);
-            _plan.LogsDrops = LogsDrops && _switch.HasMeters;
+            _plan.HasMeters = _switch.HasMeters;
             // Take one state for both: a flow whose meter is missing would be refused.
             var found = Wanted();
-            await SetMetersAsync(found, cancellationToken);
-            await ResyncAsync(bridge, found, cancellationToken);
-            resynced = true;
+            await _meters.SetAsync(found, cancellationToken);
+            await _flows.ResyncAsync(bridge, found, _lostBecause, cancellationToken);
+            await _switch.FlowsRestoredAsync(cancellationToken);
+            (_needsResync, Fault, resynced) = (false, null, true);
+            _patience.Back();
         }
         else if (isAudit)
         {
-            await SetMetersAsync(Wanted(), cancellationToken);
-            await CompareAsync(bridge, _plan.For(Wanted()), _grouped, recordsDrift: true, "drift", cancellationToken);
-            _refusedFlows.RetryAll();
+            await _meters.SetAsync(Wanted(), cancellationToken);
+            await _flows.AuditAsync(bridge, RepairsDrift, cancellationToken);
+            _flows.RetryRefused();
         }
         if (resynced || isAudit)
             _ports.RetryRefused();
         // Use one state for the whole pass. The pass vouches for that state only, and the next one handles what arrives meanwhile.
         var state = Wanted();
         _ports.StartAdding(_running);
-        await SetMetersAsync(state, cancellationToken);
-        await ChangeFlowsAsync(bridge, state, cancellationToken);
-        await DeleteMetersAsync(state, cancellationToken);
+        await _meters.SetAsync(state, cancellationToken);
+        await _flows.ChangeAsync(bridge, state, cancellationToken);
+        await _meters.PruneAsync(state, cancellationToken);
         _connections.Begin(bridge, state, cancellationToken);
         _waiters.Settle();
         await _ports.FinishAddingAsync();
         await _ports.RemoveAsync(state, cancellationToken);
-        await WatchPathsAsync(bridge, state, resynced || isAudit, cancellationToken);
+        await _paths.WatchAsync(bridge, state, WatchesPaths, resynced || isAudit, cancellationToken);
         ReconciledOrdering = state.Ordering;
         Reconciled?.Invoke();
         _waiters.Settle();
@@ -292,75 +304,7 @@ public sealed partial class Reconciler
     {
         var outage = _time.GetElapsedTime(_lostAt);
         _observer.SwitchBack(_switch.Ports.Count, Programmed.Count, outage);
-        RecordLife(new NodeEvent.SwitchRecovered(_switch.Ports.Count, Programmed.Count, outage));
+        _log.Record(new NodeEvent.SwitchRecovered(_switch.Ports.Count, Programmed.Count, outage));
         Resynchronised?.Invoke();
-    }
-
-    private async Task ChangeFlowsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
-    {
-        var plan = _plan.For(state);
-        var change = Programmed.ChangeTo(_refusedFlows.Without(plan));
-        var services = Served(state);
-        var groups = GroupsTo(services, _refusedFlows.DueIn(plan));
-        if (change.IsEmpty && groups.IsEmpty)
-        {
-            RecordRefusals(plan, [], [], state);
-            Programmed.Confirm(change);
-            ConfirmGroups(services);
-            return;
-        }
-        var sent = _time.GetUtcNow();
-        // Look up the cause now: events that are folded while Open vSwitch works belong to later changes.
-        var cause = CauseOf(change.Owners);
-        var (removed, added) = Programmed.ToSend(change);
-        var refused = await _sender.SendAsync(removed, added, groups, change.Plan, cancellationToken);
-        var onBridge = RecordRefusals(plan, refused, change.Removed, state);
-        if (!refused.IsEmpty)
-            change = Programmed.ChangeTo(onBridge);
-        Programmed.Confirm(change);
-        ConfirmGroups(services);
-        if (change.IsEmpty)
-            return;
-        Record(bridge, new FlowEvent.FlowsChanged(
-            [.. change.Removed.Select(f => f.Text.Id)], [.. change.Added.Select(f => f.Text.Id)],
-            Reason(change), sent, _time.GetUtcNow())
-        {
-            // Include the texts of removed flows: compaction may drop the append that brought them before it drops this one.
-            Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
-        }, cause);
-    }
-
-    /// <inheritdoc cref="RefusedFlows.Record"/>
-    private Plan RecordRefusals(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before, NodeState state)
-    {
-        var known = _refusedFlows.Parts;
-        var onBridge = _refusedFlows.Record(plan, refused, before);
-        if (known == _refusedFlows.Parts)
-            return onBridge;
-        var now = FlowRefusal.Of(_refusedFlows.Parts, state, _plan);
-        foreach (var refusal in now.Except(Refusals))
-            _observer.FlowsRefused(refusal);
-        if (now.IsEmpty && !Refusals.IsEmpty)
-            _observer.NoFlowsRefused();
-        Refusals = now;
-        return onBridge;
-    }
-
-    /// <summary>The cause of a change of flows. A detachment that the journal does not have yet has only its request as cause.</summary>
-    private EventCause CauseOf(ImmutableArray<PersistenceId> owners) =>
-        owners is [{ Kind: Port.PersistenceKind } port, ..] && _detachedEarly.TryGetValue(AttachmentId.Parse(port.Key), out var request)
-            ? new EventCause(request, null)
-            : _fold.Origins.Of(owners);
-
-    private static string Reason(FlowChange change) =>
-        change.Owners.Length <= 3 ? string.Join(", ", change.Owners) : $"{change.Owners[0]} and {change.Owners.Length - 1} others";
-
-    private void Record(BridgeEvent.BridgeConfigured bridge, FlowEvent e, EventCause cause) =>
-        _host.Tell(FlowRecorder.Id(bridge.Bridge), new FlowRecorder.Record(e), cause.Correlation, cause.Causation);
-
-    private void RecordLife(NodeEvent e)
-    {
-        if (_fold.State.Agent is { } agent)
-            _host.Tell(NodeLife.Id(agent.Node), new NodeLife.Record(e), CorrelationId.None);
     }
 }

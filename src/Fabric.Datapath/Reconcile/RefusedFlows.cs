@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Reconcile;
 

@@ -5,15 +5,13 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Plan = System.Collections.Immutable.ImmutableSortedDictionary<
-    Fabric.Messages.PersistenceId, System.Collections.Immutable.ImmutableArray<Fabric.Datapath.Reconcile.PlannedFlow>>;
 
 namespace Fabric.Datapath.Services;
 
 /// <summary>The flows of Services' frontends. Only those of frontends that have changed are made anew.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="causeSet">That of the journal of Services.</param>
-/// <param name="nodePorts">See <see cref="FlowPlan.NodePortCidrs"/>.</param>
+/// <param name="nodePorts">Which of the node's addresses have node ports; empty: all.</param>
 internal sealed class FrontendPlan(
     BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong causeSet, ServiceScope scope, ImmutableArray<Cidr> nodePorts)
 {
@@ -75,18 +73,13 @@ internal sealed class FrontendPlan(
     private ImmutableArray<Flow> ForHost() => scope != ServiceScope.All ? []
         : HostServiceFlows.For(network, _own.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
 
-    /// <summary>The owner of the flows that lead to a group.</summary>
-    public static PersistenceId OwnerOf(GroupDescription group) => OwnerOf(group.Id & ServiceFrontend.MostId);
-
     /// <summary>The frontend whose flows an owner has; null if it has those of none.</summary>
     public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>
         owner.Kind == Kind && uint.TryParse(owner.Key, CultureInfo.InvariantCulture, out var id) ? services.Find(id) : null;
 
-    private static PersistenceId OwnerOf(ServiceFrontend frontend) => OwnerOf(frontend.Id);
+    public static PersistenceId OwnerOf(ServiceFrontend frontend) => new(Kind, frontend.Id.ToString(CultureInfo.InvariantCulture));
 
     private static PersistenceId OwnerOf(IpAddress clusterIp) => new(Kind, clusterIp.ToString());
-
-    private static PersistenceId OwnerOf(uint frontend) => new(Kind, frontend.ToString(CultureInfo.InvariantCulture));
 
     private static ImmutableArray<PlannedFlow> Planned(ImmutableArray<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 }

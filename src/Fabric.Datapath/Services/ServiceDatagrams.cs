@@ -2,8 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
-using Fabric.Linux.Conntrack;
-using Fabric.Linux.Route;
 using Fabric.Messages;
 
 namespace Fabric.Datapath.Services;
@@ -11,26 +9,22 @@ namespace Fabric.Datapath.Services;
 /// <summary>
 /// Makes the host forget UDP connections to Services that go another way than new ones do. A client that never stops sending would keep the old way for ever.
 /// </summary>
-internal sealed class ServiceDatagrams(RouteNetlink host, HostConnections connections)
+internal static class ServiceDatagrams
 {
-    private ImmutableArray<ServiceMapping>? _before;
-
     /// <summary>Called after routes and rules are as requested, so that no datagram finds the old way again.</summary>
-    /// <param name="servedBefore">Whether the bridge has served the host until now, perhaps by an earlier agent.</param>
-    public void Settle(GatewayRequest request, bool servedBefore)
+    public static void Settle(HostNetwork host, ServiceHostSetup setup, ImmutableArray<ServiceMapping>? before)
     {
-        var now = request.ServiceMappings;
-        if (now is null && (servedBefore || _before is not null))
+        var (now, connections) = (setup.Mappings, host.Connections);
+        if (now is null && (before is not null || host.RoutedBefore.Any(to => to == ServicePortal.Link(to.IsV6))))
             connections.ForgetDatagrams((asked, answering) => IsClusterIp(asked.Address) && answering.Equals(asked.Address) || IsPortal(answering));
-        else if (now is { } mappings && (_before is not { } before || !mappings.Where(IsUdp).SequenceEqual(before.Where(IsUdp))))
+        else if (now is { } mappings && (before is not { } last || !mappings.Where(IsUdp).SequenceEqual(last.Where(IsUdp))))
             Forget(mappings);
-        _before = now;
 
-        bool IsClusterIp(IPAddress address) => request.ServiceCidrs.Any(cidr => cidr.Contains(IpAddress.From(address)));
+        bool IsClusterIp(IPAddress address) => setup.ServiceCidrs.Any(cidr => cidr.Contains(IpAddress.From(address)));
 
         void Forget(ImmutableArray<ServiceMapping> mappings)
         {
-            var own = host.ListAddresses().Select(a => a.Address).ToHashSet();
+            var own = host.Netlink.ListAddresses().Select(a => a.Address).ToHashSet();
             var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToNet(), m.Target.IsV6, m.Port), m => m.Target.ToNet());
             connections.ForgetDatagrams((asked, answering) =>
             {

@@ -11,7 +11,7 @@ namespace Fabric.Linux.Nftables;
 /// The bridge says by the sender's MAC which address a packet is to have. Routing rules and the postrouting chain, which gives the address, can't see it,
 /// so a packet's mark carries it there. A connection is translated once; one that has another address from earlier is dropped rather than passed under that.
 /// </remarks>
-internal static class NodeEgressRules
+internal sealed class NodeEgressRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
@@ -21,8 +21,9 @@ internal static class NodeEgressRules
         [(AddressFamily.InterNetwork, "ip", '4'), (AddressFamily.InterNetworkV6, "ip6", '6')];
 
     /// <summary>The maps, and the chain that packets with these MACs go through.</summary>
-    public static void WriteChains(StringBuilder text, NodeRulesetSpec spec)
+    public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
+        Validate(spec);
         if (spec.EgressMac is null)
             return;
         foreach (var (family, _, suffix) in s_families)
@@ -49,27 +50,16 @@ internal static class NodeEgressRules
             """);
     }
 
-    /// <summary>The rule of the forward chain. It comes before all that lets pods' packets pass.</summary>
-    public static string Forward(NodeRulesetSpec spec) => Rule(spec, "jump egress");
-
-    /// <summary>The rule of the input chain: pods of other nodes get nothing to this one's own addresses by this way.</summary>
-    public static string Input(NodeRulesetSpec spec) => Rule(spec, "drop");
-
-    /// <summary>The rules of the postrouting chain, before any that masquerades.</summary>
-    public static void WriteTranslation(StringBuilder text, NodeRulesetSpec spec)
+    public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => spec.EgressMac is null ? [] : chain switch
     {
-        if (spec.EgressMac is null)
-            return;
-        text.Append(CultureInfo.InvariantCulture, $"""
-                    {IsMarked} snat ip to meta mark map @egress4
-                    {IsMarked} snat ip6 to meta mark map @egress6
-                    {IsMarked} drop
-
-            """);
-    }
+        NodeChain.Forward => [$"{FromBridge(spec)} jump egress"],
+        // Pods of other nodes must not reach this node's own addresses this way.
+        NodeChain.Input => [$"{FromBridge(spec)} drop"],
+        NodeChain.Postrouting => [$"{IsMarked} snat ip to meta mark map @egress4", $"{IsMarked} snat ip6 to meta mark map @egress6", $"{IsMarked} drop"],
+    };
 
     /// <exception cref="ArgumentException">Numbers or MAC are out of range.</exception>
-    public static void Validate(NodeRulesetSpec spec)
+    private static void Validate(NodeRulesetSpec spec)
     {
         if (spec.EgressMac is not { } mac)
         {
@@ -83,10 +73,7 @@ internal static class NodeEgressRules
             throw new ArgumentException($"{wrong.Number} is not a number from 1 to 4095", nameof(spec));
     }
 
-    private static string Rule(NodeRulesetSpec spec, string verdict) => spec.EgressMac is not { } mac ? "" : $"""
-
-                iifname "{spec.GatewayDevice}" ether saddr & ff:ff:ff:ff:f0:00 == {mac} {verdict}
-        """;
+    private static string FromBridge(NodeRulesetSpec spec) => $"iifname \"{spec.GatewayDevice}\" ether saddr & ff:ff:ff:ff:f0:00 == {spec.EgressMac}";
 
     private static string MarkOf(NodeEgress egress) => string.Create(CultureInfo.InvariantCulture, $"0x{egress.Mark:x}");
 

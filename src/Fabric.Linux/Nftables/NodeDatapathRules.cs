@@ -4,7 +4,7 @@ using System.Text;
 namespace Fabric.Linux.Nftables;
 
 /// <summary>The part of a node's table for the kernel datapath, which shares the host's conntrack table and sends tunnel packets through the host.</summary>
-internal static class NodeDatapathRules
+internal sealed class NodeDatapathRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
@@ -13,7 +13,7 @@ internal static class NodeDatapathRules
 
     private static readonly (string Word, char Suffix)[] s_families = [("ip", '4'), ("ip6", '6')];
 
-    public static void WriteChains(StringBuilder text, NodeRulesetSpec spec)
+    public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         if (spec.KernelDatapath is not { } datapath)
             return;

@@ -5,13 +5,14 @@ using System.Text;
 namespace Fabric.Linux.Nftables;
 
 /// <summary>The part of a node's table that leads ports of the node to pods; empty without such ports.</summary>
-internal static class NodePortRules
+internal sealed class NodePortRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
     /// <summary>The chains besides those that every node has.</summary>
-    public static void WriteChains(StringBuilder text, NodeRulesetSpec spec)
+    public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
+        Validate(spec);
         if (spec.PortMappings.Count == 0)
             return;
         text.Append(CultureInfo.InvariantCulture, $"    chain node_ports {Open}\n");
@@ -48,7 +49,7 @@ internal static class NodePortRules
     }
 
     /// <exception cref="ArgumentException">A mapping can't stand in nft text.</exception>
-    public static void Validate(NodeRulesetSpec spec)
+    private static void Validate(NodeRulesetSpec spec)
     {
         foreach (var mapping in spec.PortMappings.Concat(spec.Services?.Mappings ?? []))
         {

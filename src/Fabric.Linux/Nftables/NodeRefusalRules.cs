@@ -8,22 +8,21 @@ namespace Fabric.Linux.Nftables;
 /// TCP gets a reset, and UDP "port unreachable". SCTP treats that error as temporary, so its packets go to a closed port of the node itself. The kernel
 /// answers with an ABORT, or with "protocol unreachable" if it has no SCTP.
 /// </remarks>
-internal static class NodeRefusalRules
+internal sealed class NodeRefusalRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
     /// <summary>Not assigned for SCTP, and privileged.</summary>
     private const int ClosedPort = 1;
 
-    /// <summary>The rules of the forward and input chains.</summary>
-    public static string Filter(NodeRulesetSpec spec) => MatchOf(spec) is not { } refused ? "" : $"""
+    public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain == NodeChain.Postrouting || MatchOf(spec) is not { } refused ? [] :
+    [
+        $"{refused} meta l4proto tcp reject with tcp reset",
+        $"{refused} ct status dnat sctp dport {ClosedPort} fib daddr type local accept",
+        $"{refused} reject",
+    ];
 
-                {refused} meta l4proto tcp reject with tcp reset
-                {refused} ct status dnat sctp dport {ClosedPort} fib daddr type local accept
-                {refused} reject
-        """;
-
-    public static void WriteChain(StringBuilder text, NodeRulesetSpec spec)
+    public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         if (MatchOf(spec) is not { } refused)
             return;

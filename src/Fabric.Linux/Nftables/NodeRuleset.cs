@@ -46,12 +46,9 @@ public static class NodeRuleset
             if (Networks(spec.OthersNetworks, family) is { Length: > 0 } others)
                 WriteSet(text, $"others{suffix}", suffix, others, isInterval: true);
         }
-        NodeEgressRules.WriteChains(text, spec);
+        foreach (var part in spec.Parts)
+            part.WriteChains(text, spec);
         WriteForward(text, spec);
-        NodeRefusalRules.WriteChain(text, spec);
-        NodeDatapathRules.WriteChains(text, spec);
-        NodeServiceRules.WriteChains(text, spec);
-        NodePortRules.WriteChains(text, spec);
         WritePostrouting(text, spec);
         return text.Append("}\n").ToString();
     }
@@ -80,16 +77,19 @@ public static class NodeRuleset
     private static readonly (AddressFamily Family, char Suffix)[] Families =
         [(AddressFamily.InterNetwork, '4'), (AddressFamily.InterNetworkV6, '6')];
 
+    /// <summary>The parts' rules in a chain, each on a new line.</summary>
+    private static string RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
+        string.Concat(spec.Parts.SelectMany(part => part.RulesOf(chain, spec)).Select(rule => $"\n        {rule}"));
+
     private static void WriteForward(StringBuilder text, NodeRulesetSpec spec)
     {
         var gateway = spec.GatewayDevice;
         var tunnel = TunnelOf(spec);
-        var refused = NodeRefusalRules.Filter(spec);
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain forward {Open}
                     type filter hook forward priority filter; policy accept;
                     iifname "{gateway}" ip daddr @vteps4 {tunnel} drop comment "pods forge no overlay packets"
-                    iifname "{gateway}" ip6 daddr @vteps6 {tunnel} drop comment "pods forge no overlay packets"{refused}{NodeEgressRules.Forward(spec)}
+                    iifname "{gateway}" ip6 daddr @vteps6 {tunnel} drop comment "pods forge no overlay packets"{RulesOf(NodeChain.Forward, spec)}
                     iifname "{gateway}" accept
                     oifname "{gateway}" accept
                 {Close}
@@ -100,7 +100,7 @@ public static class NodeRuleset
                 chain input {Open}
                     type filter hook input priority filter; policy accept;
                     iifname "{gateway}" ip daddr @vteps4 {tunnel} drop comment "pods forge no overlay packets"
-                    iifname "{gateway}" ip6 daddr @vteps6 {tunnel} drop comment "pods forge no overlay packets"{refused}{NodeEgressRules.Input(spec)}
+                    iifname "{gateway}" ip6 daddr @vteps6 {tunnel} drop comment "pods forge no overlay packets"{RulesOf(NodeChain.Input, spec)}
                 {Close}
 
             """);
@@ -112,11 +112,9 @@ public static class NodeRuleset
         // Before kube-proxy's chain at srcnat, which would give a local source the gateway's own address.
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain postrouting {Open}
-                    type nat hook postrouting priority srcnat - 10; policy accept;
+                    type nat hook postrouting priority srcnat - 10; policy accept;{RulesOf(NodeChain.Postrouting, spec)}
 
             """);
-        NodeEgressRules.WriteTranslation(text, spec);
-        NodeServiceRules.WriteMasquerade(text, spec);
         WriteHairpin(text, spec);
         if (spec.HostIdentityV4 is { } v4)
             text.Append(CultureInfo.InvariantCulture, $"""
@@ -196,8 +194,6 @@ public static class NodeRuleset
             throw new ArgumentException($"'{mac}' is not a MAC", nameof(spec));
         if (spec.OverlayUdpPort is < 1 or > 65535)
             throw new ArgumentException($"{spec.OverlayUdpPort} is not a UDP port", nameof(spec));
-        NodePortRules.Validate(spec);
-        NodeEgressRules.Validate(spec);
     }
 
     private static void ValidateName(string name, string parameter)

@@ -55,4 +55,18 @@ public sealed record NodeRulesetSpec
 
     /// <summary>The Services' CIDRs, whose addresses are never the node's own, even if a device of the node has them.</summary>
     public IReadOnlyList<IPNetwork> ServiceCidrs { get; init; } = [];
+
+    /// <summary>Further parts of the table. Their rules follow those of the built-in parts.</summary>
+    public IReadOnlyList<INodeRules> Extensions { get; init; } = [];
+
+    /// <summary>The built-in parts, which the properties above configure, and then the extensions.</summary>
+    internal INodeRules[] Parts =>
+    [
+        new NodeRefusalRules(),
+        new NodeEgressRules(),
+        new NodeDatapathRules(),
+        new NodeServiceRules(),
+        new NodePortRules(),
+        .. Extensions,
+    ];
 }

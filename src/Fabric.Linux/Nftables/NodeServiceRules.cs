@@ -5,7 +5,7 @@ using System.Text;
 namespace Fabric.Linux.Nftables;
 
 /// <summary>The part of a node's table that leads connections to Services to the gateway device; empty where somebody else serves them.</summary>
-internal static class NodeServiceRules
+internal sealed class NodeServiceRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
@@ -13,7 +13,7 @@ internal static class NodeServiceRules
         [(AddressFamily.InterNetwork, "ip", '4', "127.0.0.0/8"), (AddressFamily.InterNetworkV6, "ip6", '6', "{ ::1, fe80::/10 }")];
 
     /// <summary>The maps and chains. Only the maps grow, with the Services' ports.</summary>
-    public static void WriteChains(StringBuilder text, NodeRulesetSpec spec)
+    public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         if (spec.Services is not { } services)
             return;
@@ -51,15 +51,10 @@ internal static class NodeServiceRules
             """);
     }
 
-    /// <summary>The rules of the postrouting chain.</summary>
-    public static void WriteMasquerade(StringBuilder text, NodeRulesetSpec spec)
-    {
-        foreach (var source in spec.Services?.Masqueraded ?? [])
-        {
-            var word = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6";
-            text.Append(CultureInfo.InvariantCulture, $"        oifname != \"{spec.GatewayDevice}\" {word} saddr {source} masquerade\n");
-        }
-    }
+    public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
+        from source in chain == NodeChain.Postrouting ? spec.Services?.Masqueraded ?? [] : []
+        let word = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
+        select $"oifname != \"{spec.GatewayDevice}\" {word} saddr {source} masquerade";
 
     private static void WriteMap(StringBuilder text, string name, string key, char suffix, IEnumerable<NodePortMapping> mappings)
     {

@@ -108,11 +108,7 @@ internal static class ControlPlane
         });
 
     private static IServiceCollection AddReconcilers(this IServiceCollection services) => services
-        .AddSingleton(s =>
-        {
-            var options = s.GetRequiredService<NodeOptions>();
-            return new FlowPlan { NodePortCidrs = options.NodePortCidrs, NotMasqueraded = options.NoMasqueradeCidrs };
-        })
+        .AddSingleton(s => s.GetRequiredService<NodeOptions>().Datapath.NewFlowPlan())
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
@@ -122,17 +118,14 @@ internal static class ControlPlane
                 RepairsDrift = options.RepairsDrift,
                 AuditInterval = options.AuditInterval,
                 WatchesPaths = options.UsesBfd,
-                LogsDrops = options.LoggedDrops != LoggedDrops.Off,
             };
         })
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
             return new GatewayKeeper(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
-                options.NoMasqueradeCidrs, options.ServiceCidrs, options.NodePortCidrs, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
-            {
-                MinConntrackEntries = options.MinConntrackEntries,
-            };
+                options.NoMasqueradeCidrs, options.ServiceCidrs, options.Datapath.NewHostFeatures(), s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<AgentLog>());
         })
         .AddSingleton(s => s.Make<NetworkKeeper>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
         .AddSingleton<LinkKeeper>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Egress;
+using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
@@ -41,7 +42,7 @@ internal sealed class KernelRemains : IDisposable
             if (_host.DeleteAddress(address))
                 report($"address {address.Address} removed");
         }
-        foreach (var change in EgressRoutes.Reconcile(_host, []))
+        foreach (var change in FeatureSet.Uninstall(_host))
             report(change);
         using var nftables = Nftables.Open();
         var there = nftables.Run("list tables").Split('\n').Select(line => line.Trim()).ToHashSet(StringComparer.Ordinal);

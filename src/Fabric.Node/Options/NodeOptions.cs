@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Datapath.Features;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
@@ -65,6 +66,13 @@ public sealed record NodeOptions
 
     /// <summary>Which of the node's addresses have node ports, where the bridge serves these; empty: all.</summary>
     public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
+
+    /// <summary>The datapath's features with their share of these options.</summary>
+    internal FeatureSet Datapath => new()
+    {
+        ServiceCidrs = ServiceCidrs, NodePortCidrs = NodePortCidrs, NotMasqueraded = NoMasqueradeCidrs, MinConntrackEntries = MinConntrackEntries,
+        LogsDrops = LoggedDrops != LoggedDrops.Off,
+    };
 
     /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>
     public int MinConntrackEntries { get; init; }

@@ -1,5 +1,6 @@
 using System.Net;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Services;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
@@ -137,11 +138,8 @@ public sealed class GatewayDeviceTests : IDisposable
     [SkippableFact]
     public void Routes_and_rules_of_Services_come_back_and_go_with_them_as_do_datagrams_that_went_there()
     {
-        var services = s_request with
-        {
-            ServiceCidrs = [Cidr.Parse("10.96.0.0/12")],
-            ServiceMappings = [new(PolicyPort.Udp, null, 30053, IpAddress.Parse("169.254.1.64"), 32_769)],
-        };
+        var setup = new ServiceHostSetup(false, [new(PolicyPort.Udp, null, 30053, IpAddress.Parse("169.254.1.64"), 32_769)], [Cidr.Parse("10.96.0.0/12")], [], 0);
+        var services = s_request with { ServiceCidrs = setup.ServiceCidrs, Features = [setup] };
         // The kernel tracks connections as soon as a rule needs it.
         Configure();
         Send();
@@ -159,7 +157,7 @@ public sealed class GatewayDeviceTests : IDisposable
 
         // As an agent does that does not know what an earlier one has done.
         using (var next = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, changing: null)))
-            _entered.Run(() => next.Configure(s_request with { ServiceCidrs = services.ServiceCidrs }));
+            _entered.Run(() => next.Configure(services with { Features = [setup with { Mappings = null }] }));
         Assert.DoesNotContain("10.96.0.0/12", _host.Ip("route", "show"), StringComparison.Ordinal);
         Assert.DoesNotContain("169.254.1.0/24", _host.Ip("route", "show"), StringComparison.Ordinal);
         Assert.DoesNotContain("service", _host.Run("nft", "list", "table", "inet", "fabric"), StringComparison.Ordinal);
@@ -173,13 +171,13 @@ public sealed class GatewayDeviceTests : IDisposable
     public void Without_kube_proxy_the_conntrack_table_is_sized_and_an_operators_values_stay()
     {
         const string Established = "netfilter/nf_conntrack_tcp_timeout_established", CloseWait = "netfilter/nf_conntrack_tcp_timeout_close_wait";
-        var request = s_request with { MinConntrackEntries = 1024 };
-        Configure(request);
+        var setup = new ServiceHostSetup(false, null, [], [], MinConntrackEntries: 1024);
+        Configure(s_request with { Features = [setup] });
         var max = Read("netfilter/nf_conntrack_max");
         Assert.Equal("432000", Read(Established));
         Set(CloseWait, "120");
 
-        Configure(request with { ServiceMappings = [] });
+        Configure(s_request with { Features = [setup with { Mappings = [] }] });
 
         Assert.Equal(("86400", "120", max), (Read(Established), Read(CloseWait), Read("netfilter/nf_conntrack_max")));
     }

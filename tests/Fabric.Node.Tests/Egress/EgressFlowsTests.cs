@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Egress;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -155,7 +156,7 @@ public sealed class EgressFlowsTests
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), string.Join('\n', documented));
     }
 
-    private static FlowPlan Plan() => new() { NotMasqueraded = [Cidr.Parse("192.0.2.0/24")] };
+    private static FlowPlan Plan() => new FeatureSet { NotMasqueraded = [Cidr.Parse("192.0.2.0/24")] }.NewFlowPlan();
 
     private static PacketTrace Run(string packet, ConnectionState state) =>
         PacketTrace.Run(FlowTables.Of(Flows), Packet.Parse(packet), new TraceOptions { Connections = [state] });

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
@@ -50,7 +51,7 @@ internal static class PolicyStates
 
     /// <summary>The flows of policies alone.</summary>
     internal static ImmutableArray<Flow> PolicyFlowsOf(NodeState state) =>
-        [.. new FlowPlan().For(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
+        [.. new FeatureSet().NewFlowPlan().For(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
 
     internal static PolicyRule Rule(uint id, PolicyDirection direction, ImmutableArray<string>? peers, params ImmutableArray<PolicyPort> ports) => new(
         id, new PolicyRef("NetworkPolicy", "default", "db"), "ingress[0]", direction, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, peers,

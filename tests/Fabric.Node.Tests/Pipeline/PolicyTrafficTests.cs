@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Datapath;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
@@ -21,7 +22,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
 {
     private const ushort Port = 7070;
 
-    private readonly FlowPlan _plan = new();
+    private readonly FlowPlan _plan = new FeatureSet { LogsDrops = true }.NewFlowPlan();
     private readonly ProgrammedFlows _programmed = new();
     private NodeState _state = NodeState.Initial;
 
@@ -129,7 +130,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     {
         NeedsLab();
         const int Flood = 3000;
-        _plan.LogsDrops = true;
+        _plan.HasMeters = true;
         var isolated = Isolated(Rule(1, "1B", 8080));
         await ApplyAsync(isolated with { Pods = [isolated.Pods[0] with { LogsDrops = true }] }, Members("1B", lab.Pod1B));
         var (lines, copies) = (new List<string>(), 0);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -157,6 +158,6 @@ public sealed class UplinkFlowsTests
                 [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PolicyPort(PolicyPort.Tcp, 80))], [],
                 [new PeerSetChanged("known", [PolicyPeer.Parse("172.16.33.2/32"), PolicyPeer.Parse("172.16.33.33/32")], [])], [],
                 [new PodPolicies("default", "db", lan, false, true, true, [new AppliedRule(1)])], []));
-        return [.. new FlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];
+        return [.. new FeatureSet().NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];
     }
 }

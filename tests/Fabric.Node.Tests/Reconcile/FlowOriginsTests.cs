@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
@@ -13,7 +14,7 @@ public sealed class FlowOriginsTests
     [Fact]
     public void What_changes_flows_of_policies_is_the_newest_copy_of_their_events()
     {
-        var (origins, copies) = (new FlowOrigins(), ClusterObserver.Id(PolicyStates.Stream));
+        var (origins, copies) = (new FlowOrigins(FeatureSet.Causes), ClusterObserver.Id(PolicyStates.Stream));
         foreach (var number in new[] { 7, 8 })
         {
             var change = new PoliciesChanged("a policy changed", [], [], [], [], [], []) { Source = PolicyStates.Stream, SequenceNr = number };
@@ -33,7 +34,7 @@ public sealed class FlowOriginsTests
     [Fact]
     public void Of_changes_that_reach_the_bridge_together_each_flow_has_its_own()
     {
-        var origins = new FlowOrigins();
+        var origins = new FlowOrigins(FeatureSet.Causes);
         var copies = ClusterObserver.Id(PolicyStates.Stream);
         var state = NodeState.Initial.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]);
         Happen(1, new PoliciesChanged("isolates db", [PolicyStates.Rule(4, PolicyDirection.Ingress, null)], [], [], [],

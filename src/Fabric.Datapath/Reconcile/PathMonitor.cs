@@ -5,22 +5,19 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Paths to the peers of the mesh: which are watched, and what becomes of them.</summary>
-public sealed partial class Reconciler
+/// <summary>Has Open vSwitch watch the paths to peers by BFD, and reports what becomes of them.</summary>
+internal sealed class PathMonitor(ISwitch ovs, ReconcileLog log, IReconcileObserver observer, Action wake)
 {
     private readonly Dictionary<NodeName, bool> _pathIsUp = [];
     private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _pathsFor;
 
-    /// <summary>Whether the paths to peers are watched by BFD.</summary>
-    public bool WatchesPaths { get; init; }
-
     /// <summary>Runs after everything that pods wait for, because Open vSwitch takes long to add a port for each of a thousand peers.</summary>
-    private async Task WatchPathsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, bool isDue, CancellationToken cancellationToken)
+    public async Task WatchAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, bool isEnabled, bool isDue, CancellationToken cancellationToken)
     {
-        if (WatchesPaths ? !isDue && ReferenceEquals(_pathsFor, state.Tunnels) : _switch.Paths.IsEmpty)
+        if (isEnabled ? !isDue && ReferenceEquals(_pathsFor, state.Tunnels) : ovs.Paths.IsEmpty)
             return;
         var own = TunnelPortShape.EndpointsOf(bridge);
-        if (await _switch.WatchPathsAsync(WatchesPaths ? [.. PathsTo(state.Tunnels.Values, own)] : [], cancellationToken))
+        if (await ovs.WatchPathsAsync(isEnabled ? [.. PathsTo(state.Tunnels.Values, own)] : [], cancellationToken))
         {
             _pathsFor = state.Tunnels;
         }
@@ -28,7 +25,7 @@ public sealed partial class Reconciler
         {
             // Let the work that came meanwhile go first.
             _pathsFor = null;
-            Wake();
+            wake();
         }
     }
 
@@ -43,9 +40,9 @@ public sealed partial class Reconciler
     /// Reports paths that went down or came up again. A path that is up when it is first seen is not reported, so a restart of the agent reports
     /// nothing. A new path that is not up yet is not reported either.
     /// </summary>
-    private void TellOfPaths()
+    public void Report()
     {
-        foreach (var path in _switch.Paths.Values)
+        foreach (var path in ovs.Paths.Values)
         {
             if (!_pathIsUp.TryGetValue(path.Peer, out var wasUp))
             {
@@ -56,10 +53,10 @@ public sealed partial class Reconciler
             if (path.State is not { } state || path.IsUp == wasUp)
                 continue;
             _pathIsUp[path.Peer] = path.IsUp;
-            _observer.PathChanged(path);
-            RecordLife(new NodeEvent.PeerPathChanged(path.Peer, state, path.Diagnostic));
+            observer.PathChanged(path);
+            log.Record(new NodeEvent.PeerPathChanged(path.Peer, state, path.Diagnostic));
         }
-        foreach (var gone in _pathIsUp.Keys.Where(p => !_switch.Paths.ContainsKey(p)).ToArray())
+        foreach (var gone in _pathIsUp.Keys.Where(p => !ovs.Paths.ContainsKey(p)).ToArray())
             _pathIsUp.Remove(gone);
     }
 }

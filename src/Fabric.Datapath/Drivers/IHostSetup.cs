@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.Linux.Conntrack;
+using Fabric.Linux.Nftables;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Drivers;
+
+/// <summary>Gives what a feature wants of the host in a state whose bridge is configured. Called on the event loop after each change, so it must be cheap.</summary>
+public delegate IHostSetup HostFeature(NodeState state);
+
+/// <summary>What a feature wants of the host network: nftables rules, routes, devices and settings.</summary>
+/// <remarks>An immutable value, which is applied off the event loop: when it no longer equals the last one, when the host changes, and once a minute.</remarks>
+public interface IHostSetup
+{
+    /// <summary>Destinations that the host routes to the gateway device.</summary>
+    IEnumerable<Cidr> GatewayRoutes => [];
+
+    /// <summary>Adds the feature's rules to the node's table, which is replaced in one transaction.</summary>
+    NodeRulesetSpec AddRules(NodeRulesetSpec spec);
+
+    /// <summary>Compares and repairs everything else, after the gateway's routes and the table. It also removes what is no longer wanted.</summary>
+    /// <param name="before">The feature's last setup that this agent has applied; null at first.</param>
+    void Apply(HostNetwork host, IHostSetup? before);
+}
+
+/// <summary>The host's network namespace during one pass.</summary>
+/// <param name="RoutedBefore">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
+/// <param name="Changes">Receives a sentence for each change.</param>
+public sealed record HostNetwork(
+    RouteNetlink Netlink, HostConnections Connections, GatewaySettings Settings, ImmutableArray<Cidr> RoutedBefore, ImmutableArray<string>.Builder Changes);

@@ -1,0 +1,53 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Egress;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Policies;
+using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Services;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Features;
+
+/// <summary>The features of the datapath, with their options.</summary>
+/// <remarks>Every agent has all of them. A feature does what the node's state says, so it also removes what an agent with other options has left.</remarks>
+public sealed record FeatureSet
+{
+    public static ImmutableArray<CauseRule> Causes { get; } =
+    [
+        ServiceFlowSource.Causes,
+        EgressPlan.Causes,
+        PolicyFlowSource.Causes,
+    ];
+
+    public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
+
+    public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
+
+    public ImmutableArray<Cidr> NotMasqueraded { get; init; } = [];
+
+    public int MinConntrackEntries { get; init; }
+
+    public bool LogsDrops { get; init; }
+
+    public FlowPlan NewFlowPlan() => new(
+        [
+            new ServiceFlowSource(NodePortCidrs),
+            new EgressPlan(NotMasqueraded),
+            new PolicyFlowSource(LogsDrops),
+        ], new TunnelTransport());
+
+    public ImmutableArray<HostFeature> NewHostFeatures() =>
+    [
+        ServiceHostSetup.Feature(ServiceCidrs, NodePortCidrs, MinConntrackEntries),
+        EgressHostSetup.Of,
+    ];
+
+    /// <summary>Removes what features keep on the host beside the gateway device and the nftables table.</summary>
+    /// <returns>A sentence for each change.</returns>
+    public static IEnumerable<string> Uninstall(RouteNetlink host) =>
+    [
+        .. EgressRoutes.Reconcile(host, []),
+    ];
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Datapath.Policies;
+
+/// <summary>The flows of network policies, and the meter for copies of the packets that they drop.</summary>
+/// <param name="logsDrops">Whether pods and rules that ask for it have their drops logged. The datapath must have meters.</param>
+public sealed class PolicyFlowSource(bool logsDrops) : IFlowSource, IRefusalSource
+{
+    private PolicyPlan? _plan;
+
+    public static CauseRule Causes { get; } = new(PoliciesChanged.StreamKind, [PolicyOwner.Kind], (e, after) => e is PoliciesChanged c ? OwnersOf(c, after) : []);
+
+    /// <summary>The pods whose listening ports are known. A connection of another pod that conntrack has lost waits.</summary>
+    public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;
+
+    /// <summary>The flows that drop what waits for <see cref="Servers"/>, each with the pod's attachment.</summary>
+    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => _plan = new PolicyPlan(state.Bridge.Configured!, logsDrops && hasMeters);
+
+    public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, Servers);
+
+    public IEnumerable<Meter> MetersOf(NodeState state) => logsDrops && state.Policies.LogsDrops ? [PolicyFlows.DropMeter] : [];
+
+    public bool IsFilter(PersistenceId owner) => owner.Kind == PolicyOwner.Kind;
+
+    public IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => _plan?.FlowsOf(attachment) ?? [];
+
+    // A flow that isolates a pod belongs to no single rule.
+    public IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state) => !IsFilter(part.Owner) ? [] : part.Flows.SelectMany(flow =>
+        _plan!.RulesOf(part.Owner, flow.Flow.Key).Select(state.Policies.Rules.GetValueOrDefault).OfType<PolicyRule>().ToArray() is { Length: > 0 } rules
+            ? rules.Select(rule => new FlowRefusal(rule.Policy.Kind, rule.Policy.Namespace, rule.Policy.Name, part.Reason))
+            : state.Ports.Where(port => FiltersOf(port.Key).Contains(flow.Flow.Key)).SelectMany(port => FlowRefusal.OfPod(port.Value, part.Reason)));
+
+    private static IEnumerable<PersistenceId> OwnersOf(PoliciesChanged change, NodeState after)
+    {
+        var pods = change.Pods.Select(p => p.Key).Concat(change.FreedPods).ToHashSet(StringComparer.Ordinal);
+        var addresses = after.Ports.Values.Where(p => p.Request?.Pod is { } pod
+            && pods.Contains(PodPolicies.KeyOf(pod.Namespace, pod.Name, p.Request.Virtual?.Network))).SelectMany(p => p.Addresses);
+        return change.Sets.SelectMany(s => s.Added.Concat(s.Removed)).Select(p => PolicyOwner.Of(p.Block))
+            .Concat(change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Select(rule => new PersistenceId(PolicyOwner.Kind, $"{rule}")))
+            .Concat(addresses.Select(a => PolicyOwner.Of(new Cidr(a.Address, a.Address.Width))));
+    }
+}

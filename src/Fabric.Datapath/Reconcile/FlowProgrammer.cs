@@ -1,0 +1,128 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Brings the bridge's flows and groups to a state's plan: by the difference to what is programmed, or by comparison with a dump.</summary>
+internal sealed class FlowProgrammer(
+    ISwitch ovs, NodeFold fold, FlowPlan planner, ProgrammedGroups groups, ReconcileLog log, TimeProvider time, IReconcileObserver observer)
+{
+    private readonly FlowSender _sender = new(ovs, planner.RefusalSources);
+    private readonly RefusedFlows _refused = new();
+
+    public ProgrammedFlows Programmed { get; } = new();
+
+    public ImmutableArray<FlowRefusal> Refusals { get; private set; } = [];
+
+    /// <summary>Why the attachment can't have its flows, or null.</summary>
+    public string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refused.Parts, fold.State, planner);
+
+    public void RetryRefused() => _refused.RetryAll();
+
+    /// <summary>Sends the difference between what is programmed and the plan, in one bundle.</summary>
+    public async Task ChangeAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
+    {
+        var plan = planner.For(state);
+        var change = Programmed.ChangeTo(_refused.Without(plan));
+        var regrouping = groups.ChangeTo(state, _refused.DueIn(plan));
+        if (change.IsEmpty && regrouping.Change.IsEmpty)
+        {
+            NoteRefusals(plan, [], [], state);
+            Programmed.Confirm(change);
+            groups.Confirm(state);
+            return;
+        }
+        var sent = time.GetUtcNow();
+        // Look up the cause now: events that are folded while Open vSwitch works belong to later changes.
+        var cause = log.CauseOf(change.Owners);
+        var (removed, added) = Programmed.ToSend(change);
+        var refused = await _sender.SendAsync(removed, added, regrouping, change.Plan, cancellationToken);
+        var onBridge = NoteRefusals(plan, refused, change.Removed, state);
+        if (!refused.IsEmpty)
+            change = Programmed.ChangeTo(onBridge);
+        Programmed.Confirm(change);
+        groups.Confirm(state);
+        if (!change.IsEmpty)
+            log.RecordChange(bridge, change, sent, cause);
+    }
+
+    /// <summary>After a lost session: reads the bridge, and brings it to the plan in one bundle.</summary>
+    public async Task ResyncAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, string reason, CancellationToken cancellationToken)
+    {
+        var plan = planner.For(state);
+        var dump = await DumpAsync(state, cancellationToken);
+        var comparison = FlowComparison.Of(dump.Flows, [.. plan.Values.SelectMany(f => f)]);
+        var sent = time.GetUtcNow();
+        var refused = comparison.IsEqual && dump.MissingGroups.Set.IsEmpty && dump.Learned.IsEmpty ? [] : await _sender.SendAsync(
+            comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. dump.Learned], dump.MissingGroups, plan, cancellationToken);
+        plan = NoteRefusals(plan, refused, comparison.Foreign, fold.State);
+        if (!refused.IsEmpty)
+            comparison = FlowComparison.Of(dump.Flows, [.. plan.Values.SelectMany(f => f)]);
+        groups.Confirm(state);
+        await PruneAsync(bridge, dump, dump.MissingGroups, removes: true, cancellationToken);
+        log.RecordResync(bridge, plan, Programmed.All, comparison, reason, sent);
+        Programmed.Reset(plan);
+    }
+
+    /// <summary>Compares the bridge with what was programmed, because the plan may already be newer, and records the drift.</summary>
+    public async Task AuditAsync(BridgeEvent.BridgeConfigured bridge, bool repairs, CancellationToken cancellationToken)
+    {
+        var dump = await DumpAsync(groups.State, cancellationToken);
+        var comparison = FlowComparison.Of(dump.Flows, [.. Programmed.All]);
+        var sent = time.GetUtcNow();
+        // The groups of a refused owner are sent when it is tried again.
+        var missing = dump.MissingGroups with { Set = dump.MissingGroups.Set.RemoveAll(g => _refused.Has(g.Owner)) };
+        // If a repair is refused, the pass fails, and the resynchronization that follows isolates the refusal.
+        if (repairs && !(comparison.IsEqual && missing.Set.IsEmpty))
+            await ovs.ChangeFlowsAsync(comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. dump.Learned], missing.Change, cancellationToken);
+        else if (!dump.Learned.IsEmpty)
+            await ovs.ChangeFlowsAsync([], dump.Learned, GroupChange.None, cancellationToken);
+        await PruneAsync(bridge, dump, missing, repairs, cancellationToken);
+        log.RecordDrift(bridge, comparison, repairs ? sent : null);
+    }
+
+    private async Task<Dump> DumpAsync(NodeState state, CancellationToken cancellationToken)
+    {
+        var (missing, foreign) = await groups.CompareAsync(await ovs.DumpGroupsAsync(cancellationToken), state);
+        ImmutableArray<uint> unplanned = [.. foreign.Select(g => g.Id)];
+        List<Flow> flows = [.. await ovs.DumpFlowsAsync(null, cancellationToken)];
+        ImmutableArray<Flow> learned = [.. planner.Sources.SelectMany(source => source.Claim(flows, foreign, state))];
+        return new Dump([.. flows], learned, missing, unplanned, foreign);
+    }
+
+    /// <summary>
+    /// Deletes unplanned groups, and reports the groups and ports that other programs made. It must run after the flows are repaired: deleting a group
+    /// deletes the flows that lead to it, so a wanted flow that was redirected to the group must be back before.
+    /// </summary>
+    private async Task PruneAsync(BridgeEvent.BridgeConfigured bridge, Dump dump, PlannedGroups replaced, bool removes, CancellationToken cancellationToken)
+    {
+        foreach (var group in removes ? dump.UnplannedGroups.Except(replaced.Set.Select(g => g.Group.Id)) : [])
+            await ovs.DeleteGroupAsync(group, cancellationToken);
+        log.RecordForeign(bridge, dump.ForeignGroups, removes, ovs.ForeignPorts);
+    }
+
+    /// <inheritdoc cref="RefusedFlows.Record"/>
+    private Plan NoteRefusals(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before, NodeState state)
+    {
+        var known = _refused.Parts;
+        var onBridge = _refused.Record(plan, refused, before);
+        if (known == _refused.Parts)
+            return onBridge;
+        var now = FlowRefusal.Of(_refused.Parts, state, planner);
+        foreach (var refusal in now.Except(Refusals))
+            observer.FlowsRefused(refusal);
+        if (now.IsEmpty && !Refusals.IsEmpty)
+            observer.NoFlowsRefused();
+        Refusals = now;
+        return onBridge;
+    }
+
+    /// <param name="Learned">The learned flows to write again; <paramref name="Flows"/> has no learned ones.</param>
+    /// <param name="ForeignGroups">The unplanned groups that no feature claims.</param>
+    private sealed record Dump(
+        ImmutableArray<Flow> Flows, ImmutableArray<Flow> Learned, PlannedGroups MissingGroups, ImmutableArray<uint> UnplannedGroups,
+        List<GroupDescription> ForeignGroups);
+}

@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Knows which groups the bridge has, by the state that they follow from. Neither memory nor the journal holds the groups themselves.</summary>
+/// <param name="audit">Requests an audit.</param>
+internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connections, Action audit)
+{
+    private const int ComparedAtOnce = 200;
+
+    /// <summary>The state whose groups are on the bridge.</summary>
+    public NodeState State { get; private set; } = NodeState.Initial;
+
+    /// <summary>What must change, so that the groups are those of a state.</summary>
+    /// <param name="retried">Owners that were refused, whose groups may be missing.</param>
+    public PlannedGroups ChangeTo(NodeState state, ImmutableArray<PersistenceId> retried)
+    {
+        List<(PersistenceId, GroupDescription)> set = [.. retried.IsEmpty ? [] : All(state, retried.ToHashSet().Contains)];
+        var deleted = new List<uint>();
+        foreach (var update in Between(State, state))
+        {
+            var before = update.Before.ToDictionary(g => g.Id);
+            foreach (var group in update.After)
+            {
+                if (!before.Remove(group.Id, out var known) || !known.Equals(group))
+                    set.Add((update.Owner, group));
+            }
+            deleted.AddRange(before.Keys);
+        }
+        return new PlannedGroups([.. set], [.. deleted]);
+    }
+
+    /// <summary>Notes that the bridge has the groups of a state.</summary>
+    public void Confirm(NodeState state)
+    {
+        foreach (var update in Between(State, state))
+        {
+            connections.Add(update.Stale);
+            if (update.NeedsAudit)
+                audit();
+        }
+        State = state;
+    }
+
+    /// <summary>Compares the bridge's groups with those of a state.</summary>
+    /// <returns>The wanted ones that are not there in this form, and those there that are not wanted in theirs.</returns>
+    public async Task<(PlannedGroups Missing, List<GroupDescription> Unplanned)> CompareAsync(ImmutableArray<GroupDescription> actual, NodeState state)
+    {
+        var there = actual.ToDictionary(g => g.Id);
+        var missing = new List<(PersistenceId, GroupDescription)>();
+        var compared = 0;
+        foreach (var (owner, group) in All(state, _ => true))
+        {
+            // There may be tens of thousands. Others on the event loop get their turns meanwhile.
+            if (++compared % ComparedAtOnce == 0)
+                await Task.Yield();
+            if (there.TryGetValue(group.Id, out var known) && known.Equals(group))
+                there.Remove(group.Id);
+            else
+                missing.Add((owner, group));
+        }
+        return (new PlannedGroups([.. missing], []), [.. there.Values]);
+    }
+
+    private IEnumerable<(PersistenceId Owner, GroupDescription Group)> All(NodeState state, Func<PersistenceId, bool> of) =>
+        Between(NodeState.Initial, state).Where(update => of(update.Owner)).SelectMany(update => update.After, (update, group) => (update.Owner, group));
+
+    private IEnumerable<GroupUpdate> Between(NodeState before, NodeState now) => plan.Sources.SelectMany(source => source.GroupsSince(before, now));
+}
+
+/// <summary>A change of groups, with the owner of each group that is set.</summary>
+internal sealed record PlannedGroups(ImmutableArray<(PersistenceId Owner, GroupDescription Group)> Set, ImmutableArray<uint> Deleted)
+{
+    public GroupChange Change => new([.. Set.Select(g => g.Group)], Deleted);
+}

@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Datapath.Reconcile;
+
+/// <summary>Records in the journal what the reconciler has found and done, each change of flows with its cause.</summary>
+/// <param name="detachedEarly">The requests of detachments that the journal does not have yet.</param>
+internal sealed class ReconcileLog(
+    NodeFold fold, IEntityHost host, IReadOnlyDictionary<AttachmentId, CorrelationId> detachedEarly, TimeProvider time, IReconcileObserver observer)
+{
+    private const int MaxGroupsNamed = 20;
+
+    /// <summary>
+    /// An event may be written this much later than what it tells. So the journal may lack what happened shortly before its last event.
+    /// </summary>
+    private static readonly TimeSpan RecordedWithin = TimeSpan.FromSeconds(1);
+
+    private ImmutableSortedSet<string> _lastForeignPorts = [];
+    private string _lastGroups = "";
+    private string _lastDrift = "";
+    private bool _hasRecorded;
+
+    public void RecordChange(BridgeEvent.BridgeConfigured bridge, FlowChange change, DateTimeOffset sent, EventCause cause) =>
+        Record(bridge, new FlowEvent.FlowsChanged(
+            [.. change.Removed.Select(f => f.Text.Id)], [.. change.Added.Select(f => f.Text.Id)], Reason(change), sent, time.GetUtcNow())
+        {
+            // Include the texts of removed flows: compaction may drop the append that brought them before it drops this one.
+            Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
+        }, cause);
+
+    /// <summary>Records groups and ports that other programs made. With <c>--drift report</c> every audit finds the same ones, which are reported once.</summary>
+    public void RecordForeign(BridgeEvent.BridgeConfigured bridge, List<GroupDescription> groups, bool areRemoved, ImmutableSortedSet<string> ports)
+    {
+        var finding = string.Join('\n', groups);
+        if (groups.Count > 0 && finding != _lastGroups)
+        {
+            observer.ForeignGroupsFound(groups.Count, areRemoved);
+            Record(bridge, new FlowEvent.ForeignGroupsFound(groups.Count, [.. groups.Take(MaxGroupsNamed).Select(g => g.ToString())], areRemoved),
+                EventCause.None);
+        }
+        _lastGroups = areRemoved ? "" : finding;
+        if (ports.SetEquals(_lastForeignPorts))
+            return;
+        _lastForeignPorts = ports;
+        observer.ForeignPortsFound(ports);
+        Record(bridge, new FlowEvent.ForeignPortsFound([.. ports]), EventCause.None);
+    }
+
+    /// <summary>
+    /// Records that history is missing, if the flows are not those that the journal ends with. Nobody wrote down what happened on the bridge between
+    /// the previous agent's last event and this agent's first look. The previous agent may have been killed before it recorded its last changes, or
+    /// the journal could not be written. Others may have changed flows or restarted Open vSwitch.
+    /// </summary>
+    private void RecordUnwatched(ImmutableArray<PlannedFlow> wanted, FlowComparison comparison, DateTimeOffset now)
+    {
+        if (fold.InheritedUntil is not { } last)
+            return;
+        var told = fold.State.Flows.Programmed;
+        if (fold.State.Drift is { } drift)
+            told = told.Except(IdsOf(drift.Found.Missing)).Union(IdsOf(drift.Found.Found));
+        var there = wanted.Except(comparison.Missing).Concat(comparison.Foreign).Select(f => f.Text.Id).ToImmutableSortedSet();
+        if (!there.SetEquals(told))
+            Record(new NodeEvent.HistoryMissing(last - RecordedWithin, now, "the flows changed while no agent recorded them"));
+    }
+
+    private static IEnumerable<long> IdsOf(ImmutableArray<string> flows) => flows.Select(text => InternedText.Of(text).Id);
+
+    /// <summary>Records drift when it is new, and when it is gone. With <c>--drift report</c> every audit finds the same drift again.</summary>
+    public void RecordDrift(BridgeEvent.BridgeConfigured bridge, FlowComparison comparison, DateTimeOffset? repairedAt)
+    {
+        var finding = comparison.IsEqual ? "" : $"{FlowComparison.Digest([.. comparison.Foreign.Select(f => f.Text.Id)])}"
+            + $"{FlowComparison.Digest([.. comparison.Missing.Select(f => f.Text.Id)])}";
+        var isNews = !comparison.IsEqual && finding != _lastDrift;
+        _lastDrift = repairedAt is not null ? "" : finding;
+        if (isNews)
+            observer.DriftFound(comparison.Foreign.Length, comparison.Missing.Length, repairedAt is not null);
+        // Also record what the journal has wrong: the event of an earlier finding may have been lost.
+        if (isNews || comparison.IsEqual != fold.State.Drift is null)
+            Record(bridge, comparison.ToDrift(repairedAt), EventCause.None);
+    }
+
+    /// <summary>Records what the comparison after a lost session has changed.</summary>
+    /// <param name="before">The flows that were programmed before it.</param>
+    /// <remarks>
+    /// After the first comparison only this agent reports to the recorder, so that has or will have the programmed flows. The journal may be behind:
+    /// (1) a change is reported, (2) the recorder can't be recovered, and the change is kept for later, (3) the session is lost, and the next
+    /// comparison takes the change back, which the journal does not know, (4) the journal gets the event of (1), and nothing would ever tell it of (3).
+    /// </remarks>
+    public void RecordResync(
+        BridgeEvent.BridgeConfigured bridge, Plan plan, IEnumerable<PlannedFlow> before, FlowComparison comparison, string reason, DateTimeOffset sent)
+    {
+        ImmutableArray<PlannedFlow> wanted = [.. plan.Values.SelectMany(f => f)];
+        if (!_hasRecorded)
+            RecordUnwatched(wanted, comparison, sent);
+        var recorded = _hasRecorded ? before.Select(f => f.Text.Id).ToImmutableSortedSet() : fold.State.Flows.Programmed;
+        var cause = CauseOfResync(plan, recorded, comparison);
+        _hasRecorded = true;
+        var now = wanted.Select(f => f.Text.Id).ToImmutableSortedSet();
+        var foreign = comparison.Foreign.Where(f => !recorded.Contains(f.Text.Id)).ToImmutableArray();
+        _lastDrift = "";
+        // Record this even if nothing was foreign: drift that an audit had found and left is gone now.
+        if (foreign.Length > 0 || fold.State.Drift is not null)
+            Record(bridge, (comparison with { Foreign = foreign, Missing = [] }).ToDrift(sent), EventCause.None);
+        if (recorded.SetEquals(now))
+        {
+            if (!comparison.Missing.IsEmpty)
+            {
+                Record(bridge, new FlowEvent.FlowsReprogrammed(comparison.Missing.Length, FlowComparison.Digest(now), reason, sent,
+                    time.GetUtcNow()), fold.Origins.Interruption);
+            }
+            return;
+        }
+        var added = now.Except(recorded);
+        Record(bridge, new FlowEvent.FlowsChanged([.. recorded.Except(now)], [.. added], reason, sent, time.GetUtcNow())
+        {
+            Texts = [.. wanted.Where(f => added.Contains(f.Text.Id)).Select(f => (f.Text.Id, f.Text.Text))],
+        }, cause);
+    }
+
+    /// <summary>
+    /// The cause of what a comparison has changed. What changed in the state since flows were last recorded has its own cause, although only this
+    /// comparison brought it to the bridge.
+    /// </summary>
+    private EventCause CauseOfResync(Plan plan, ImmutableSortedSet<long> recorded, FlowComparison comparison)
+    {
+        var added = plan.Where(o => o.Value.Any(f => !recorded.Contains(f.Text.Id))).Select(o => o.Key);
+        var removed = fold.Origins.OwnersOf(comparison.Foreign.Where(f => recorded.Contains(f.Text.Id)).Select(f => f.Flow.Cookie));
+        return fold.Origins.Of([.. added.Concat(removed)]);
+    }
+
+    /// <summary>The cause of a change of flows. A detachment that the journal does not have yet has only its request as cause.</summary>
+    public EventCause CauseOf(ImmutableArray<PersistenceId> owners) =>
+        owners is [{ Kind: Port.PersistenceKind } port, ..] && detachedEarly.TryGetValue(AttachmentId.Parse(port.Key), out var request)
+            ? new EventCause(request, null)
+            : fold.Origins.Of(owners);
+
+    private static string Reason(FlowChange change) =>
+        change.Owners.Length <= 3 ? string.Join(", ", change.Owners) : $"{change.Owners[0]} and {change.Owners.Length - 1} others";
+
+    private void Record(BridgeEvent.BridgeConfigured bridge, FlowEvent e, EventCause cause) =>
+        host.Tell(FlowRecorder.Id(bridge.Bridge), new FlowRecorder.Record(e), cause.Correlation, cause.Causation);
+
+    public void Record(NodeEvent e)
+    {
+        if (fold.State.Agent is { } agent)
+            host.Tell(NodeLife.Id(agent.Node), new NodeLife.Record(e), CorrelationId.None);
+    }
+}

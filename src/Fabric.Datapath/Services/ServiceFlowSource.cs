@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
+
+namespace Fabric.Datapath.Services;
+
+/// <summary>The flows of Services, and the groups that choose their endpoints.</summary>
+/// <param name="nodePorts">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>
+internal sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
+{
+    private readonly KeptEndpoints _kept = new();
+    private FrontendPlan? _frontends;
+    private ServiceScope _scope;
+
+    /// <summary>Services have a journal of their own.</summary>
+    public static CauseRule Causes { get; } = new(null, [FrontendPlan.Kind], (_, _) => []);
+
+    public IEnumerable<int> ConntrackZones => _frontends is null ? [] : [ConntrackLayout.ServiceZone, ConntrackLayout.MasqueradeZone];
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters)
+    {
+        _scope = state.Services.Scope;
+        _frontends = _scope == ServiceScope.Off ? null : new FrontendPlan(
+            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.CauseOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePorts);
+    }
+
+    public Plan Update(Plan plan, NodeState state) => _frontends?.Update(plan, state.Services) ?? plan;
+
+    public bool IsOutdated(NodeState state) => state.Services.Scope != _scope;
+
+    public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) => _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod)];
+
+    public IEnumerable<GroupUpdate> GroupsSince(NodeState before, NodeState now)
+    {
+        var scope = now.Services.Scope;
+        return Served(now).ChangesSince(Served(before)).Select(change =>
+            new GroupUpdate(FrontendPlan.OwnerOf(change.New ?? change.Old!), GroupsOf(change.Old), GroupsOf(change.New))
+            {
+                Stale = ServiceConnections.StaleAfter(change, scope),
+                // The audit gives the learned flows their new timeout.
+                NeedsAudit = change is { Old.AffinitySeconds: > 0 and var old, New.AffinitySeconds: > 0 and var seconds } && old != seconds,
+            });
+
+        IEnumerable<GroupDescription> GroupsOf(ServiceFrontend? frontend) => frontend is null ? [] : FrontendGroups.For(frontend, scope);
+    }
+
+    // Open vSwitch itself adds and removes the flows of session affinity.
+    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    {
+        var again = _kept.Look([.. flows.Where(ServiceGroups.IsLearned)], Served(state));
+        flows.RemoveAll(ServiceGroups.IsLearned);
+        unplanned.RemoveAll(ServiceGroups.IsOne);
+        return again;
+    }
+
+    public IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state) =>
+        FrontendPlan.FrontendOf(part.Owner, state.Services) is { } frontend ? [new FlowRefusal("Service", frontend.Namespace, frontend.Name, part.Reason)] : [];
+
+    private static ServiceState Served(NodeState state) => state.Services.Scope == ServiceScope.Off ? ServiceState.Empty : state.Services;
+}

@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Linux.Nftables;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Services;
+
+/// <summary>Has the host forward its own connections to Services, and those of outside clients, to the bridge.</summary>
+/// <param name="Refuses">Whether the bridge serves Services, and leaves connections to those without endpoints to the host to refuse.</param>
+/// <param name="Mappings">
+/// Where connections to Services by other addresses than ClusterIPs go. Null: the bridge serves neither the node itself nor clients outside.
+/// </param>
+/// <param name="NodePortCidrs">Which of the node's addresses have node ports; empty: all.</param>
+/// <param name="MinConntrackEntries">The least size of the conntrack table with mappings; 0: its size and timeouts stay as they are.</param>
+internal sealed record ServiceHostSetup(
+    bool Refuses, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
+    : IHostSetup
+{
+    public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayShape.ServiceDestinations(ServiceCidrs)];
+
+    public static HostFeature Feature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, int minConntrackEntries)
+    {
+        var mappings = new HostMappings();
+        return state => new ServiceHostSetup(
+            state.Services.Scope != ServiceScope.Off, mappings.For(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries);
+    }
+
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec with
+    {
+        RefusedMac = Refuses ? VirtualMac.OfRefused.ToString() : null,
+        Services = Mappings is not { } mappings ? null : new NodeServices
+        {
+            Mappings = [.. mappings.Select(MappingOf)],
+            NodePortNetworks = [.. NodePortCidrs.Select(GatewayDevice.ToNetwork)],
+            Masqueraded = [ServicePortal.Client(false).ToNet(), ServicePortal.Client(true).ToNet()],
+        },
+    };
+
+    public void Apply(HostNetwork host, IHostSetup? before)
+    {
+        // The rules have loaded the conntrack module.
+        if (Mappings is not null)
+            host.Settings.SizeConntrack(MinConntrackEntries, host.Changes);
+        ServiceDatagrams.Settle(host, this, (before as ServiceHostSetup)?.Mappings);
+    }
+
+    private static NodePortMapping MappingOf(ServiceMapping mapping) => new()
+    {
+        Protocol = mapping.Protocol switch { PolicyPort.Tcp => "tcp", PolicyPort.Udp => "udp", _ => "sctp" },
+        Port = mapping.Port,
+        Address = mapping.Address?.ToNet(),
+        Target = mapping.Target.ToNet(),
+        TargetPort = mapping.TargetPort,
+    };
+}
+
+/// <summary>An address and port outside of the Services' CIDRs at which the node forwards connections to a Service.</summary>
+/// <param name="Address">Null: the node's own addresses.</param>
+public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort);

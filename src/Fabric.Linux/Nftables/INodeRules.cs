@@ -1,0 +1,24 @@
+using System.Text;
+
+namespace Fabric.Linux.Nftables;
+
+/// <summary>A part of a node's table. It is pure and deterministic, like <see cref="NodeRuleset"/>.</summary>
+public interface INodeRules
+{
+    /// <summary>Writes the part's own sets, maps and chains, as nft text inside the table.</summary>
+    /// <exception cref="ArgumentException">A value can't stand in nft text.</exception>
+    void WriteChains(StringBuilder text, NodeRulesetSpec spec);
+
+    /// <summary>The part's rules in a chain that every node has. They come before the rules that accept or masquerade pods' packets.</summary>
+    IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => [];
+}
+
+/// <summary>The chains that every node's table has.</summary>
+public enum NodeChain
+{
+    Forward,
+    Input,
+
+    /// <summary>Translates sources.</summary>
+    Postrouting,
+}
