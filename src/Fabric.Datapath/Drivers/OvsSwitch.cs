@@ -4,6 +4,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
+using Fabric.Ovs.Unixctl;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -12,19 +13,17 @@ namespace Fabric.Datapath.Drivers;
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
 /// <param name="runDirectory">Where Open vSwitch keeps <c>BRIDGE.mgmt</c>.</param>
 /// <param name="notice">Receives a message, once, about each function that Open vSwitch does not support.</param>
-public sealed partial class OvsSwitch(string database, string runDirectory, TimeProvider time, Action<string> notice)
+public sealed class OvsSwitch(string database, string runDirectory, TimeProvider time, Action<string> notice)
     : ISwitch, IAsyncDisposable
 {
+    /// <summary>ovs-vswitchd answers a configuration within milliseconds unless it is not running.</summary>
+    private static readonly TimeSpan ConnectWithin = TimeSpan.FromSeconds(10);
+
+    private readonly SwitchDatabase _database = new(database, time);
     private readonly CancellationTokenSource _closing = new();
     private readonly DatapathFlowPurge _purge = new(runDirectory, time);
     private readonly HashSet<string> _noticed = [];
-    private OpenVSwitchDatabase? _db;
-    private OvsdbSubscription? _changes;
     private OpenFlowConnection? _openFlow;
-    private SwitchPorts? _ports;
-    private BridgeEvent.BridgeConfigured? _bridge;
-    private long _removalConfig;
-    private BridgeSetup? _setup;
     private Task _holding = Task.CompletedTask;
     private string? _datapathLimits;
     private bool _needsPurge;
@@ -38,89 +37,74 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
     /// <summary>Raised on any thread for each packet-in. Subscribe before the first connection, and select your packets by table or cookie.</summary>
     public event Action<PacketIn>? PacketReceived;
 
-    public Action? Changed { get; set; }
+    public Action? Changed { get => _database.Changed; set => _database.Changed = value; }
 
     public Action? FlowsMeddled { get; set; }
 
-    public bool IsConnected => _db is { Monitor.IsCurrent: true } && _openFlow is { Disconnected.IsCompleted: false };
+    public bool IsConnected => Database is { Monitor.IsCurrent: true } && _openFlow is { Disconnected.IsCompleted: false };
 
-    public string? BridgeFault { get; private set; }
+    public string? BridgeFault => _database.BridgeFault;
 
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports =>
-        _ports?.ByName ?? ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
+        _database.Ports?.ByName ?? ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
 
     /// <summary>Null before the first connection.</summary>
-    public OpenVSwitchDatabase? Database => _db;
+    public OpenVSwitchDatabase? Database => _database.Session;
 
     /// <summary>Open vSwitch's version, null until it has said so.</summary>
-    public string? Version => _db?.View.Root?.Version;
+    public string? Version => Database?.View.Root?.Version;
 
-    public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
+    public ImmutableSortedSet<string> ForeignPorts => _database.ForeignPorts;
+
+    public ImmutableSortedDictionary<NodeName, PeerPath> Paths => _database.Ports?.Paths ?? ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+
+    public Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken) =>
+        _database.ReadPortRecordsAsync(bridge, cancellationToken);
+
+    public Task<ImmutableSortedDictionary<InterfaceName, string>> AddPortsAsync(ImmutableArray<WantedPort> ports, CancellationToken cancellationToken) =>
+        _database.AddPortsAsync(ports, cancellationToken);
+
+    public Task RemovePortsAsync(ImmutableArray<InterfaceName> ports, CancellationToken cancellationToken) => _database.RemovePortsAsync(ports, cancellationToken);
+
+    public Task<bool> WatchPathsAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken) => _database.WatchPathsAsync(paths, cancellationToken);
+
+    public async Task ConnectAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
+        using var deadline = new CancellationTokenSource(ConnectWithin, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            await OpenDatabaseAsync(bridge, cancellationToken);
-            return [.. _db!.Monitor.Snapshot["Port"].Values
-                .Where(p => p["external_ids"][ExternalIds.Owner]?.AsString() == bridge)
-                .Select(p => p["external_ids"][ExternalIds.Record]?.AsString())
-                .OfType<string>()];
+            _database.Bridge = bridge;
+            await _database.OpenAsync(bridge.Bridge, either.Token);
+            await HoldKernelFlowsAsync();
+            await _database.SetUpAsync(new BridgeSetup(bridge, SFlowTargets), TakeOver, either.Token);
+            await OpenBridgeAsync(bridge, either.Token);
         }
         catch (OvsdbException e)
         {
-            throw new SwitchException("read the ports' records", e.Message, e.IsTransient, e);
+            throw new SwitchException("connect to Open vSwitch's database", e.Message, isTransient: true, e);
+        }
+        catch (OpenFlowException e)
+        {
+            throw new SwitchException($"connect to bridge {bridge.Bridge}", e.Message, isTransient: true, e);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new SwitchException("connect to Open vSwitch",
+                $"no answer within {ConnectWithin.TotalSeconds:0} s; is ovs-vswitchd running?", isTransient: true);
         }
     }
 
-    public ImmutableSortedSet<string> ForeignPorts => _db is { View: var view } && _bridge is { Bridge: var bridge }
-        ? [.. view.PortsOf(bridge)
-            .Where(p => p.Name != bridge && p.ExternalIds.GetValueOrDefault(ExternalIds.Owner) != bridge)
-            .Select(p => p.Name)]
-        : [];
-
-    public async Task<ImmutableSortedDictionary<InterfaceName, string>> AddPortsAsync(
-        ImmutableArray<WantedPort> ports, CancellationToken cancellationToken)
+    public Task FlowsRestoredAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
     {
-        var refused = ImmutableSortedDictionary<InterfaceName, string>.Empty;
-        await DatabaseAsync($"add {ports.Length} ports", async db =>
-        {
-            // OVSDB may have reported a taken name that is not read yet.
-            Drain();
-            refused = ports.Where(p => _ports!.IsTaken(p.Name)).ToImmutableSortedDictionary(p => p.Name, p =>
-                $"Open vSwitch has a port {p.Name} that Fabric did not make; remove it (ovs-vsctl del-port {p.Name})");
-            ImmutableArray<PortSpec> missing =
-                [.. ports.Where(p => !refused.ContainsKey(p.Name) && !_ports!.ByName.ContainsKey(p.Name)).Select(SpecOf)];
-            if (missing.IsEmpty)
-                return;
-            try
-            {
-                await db.AddPortsAsync(_bridge!.Bridge, missing, cancellationToken);
-            }
-            catch (OvsdbException e) when (e.Code == OvsdbErrorCode.ConstraintViolation)
-            {
-                // Somebody has taken a name since OVSDB last reported. The next attempt knows by whom.
-                throw new SwitchException($"add {ports.Length} ports", e.Message, isTransient: true, e);
-            }
-            Drain();
-        });
-        return refused;
-    }
-
-    public Task RemovePortsAsync(ImmutableArray<InterfaceName> ports, CancellationToken cancellationToken) => DatabaseAsync(
-        $"remove {ports.Length} ports", async db =>
-        {
-            foreach (var name in ports)
-            {
-                if (db.Monitor.Snapshot["Port"].FirstOrDefault(p => p.Value["name"].Text == name.Value) is not { Value: not null } row
-                    || row.Value["external_ids"][ExternalIds.Owner]?.AsString() != _bridge!.Bridge)
-                    continue;
-                // The userspace datapath stalls at each removal, so wait for one before the next is sent. Nobody needs to wait for the last one,
-                // because its flows are gone already.
-                if (_removalConfig > 0)
-                    await db.WaitAppliedAsync(_removalConfig, cancellationToken);
-                _removalConfig = await db.CommitAsync(OpenVSwitchTransactions.RemovePort(_bridge.Bridge, row.Key), cancellationToken);
-            }
-            Drain();
-        });
+        await _holding;
+        if (await FlowRestoreWait.ClearAsync(db, cancellationToken) is not { } config)
+            return;
+        // Until ovs-vswitchd has seen it, new connections get no datapath flow. If it dies first, the session is lost anyway.
+        using var lost = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await Task.WhenAny(db.WaitAppliedAsync(config, lost.Token), _openFlow!.Disconnected);
+        await lost.CancelAsync();
+    });
 
     public async Task ChangeFlowsAsync(
         ImmutableArray<Flow> removed, ImmutableArray<Flow> added, GroupChange groups, CancellationToken cancellationToken)
@@ -184,18 +168,18 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync();
-        _changes?.Dispose();
+        _database.StopFollowing();
         if (_openFlow is not null)
             await _openFlow.DisposeAsync();
-        if (_db is null)
+        if (Database is null)
             return;
-        await ReleaseKernelFlowsAsync(_db);
-        await _db.DisposeAsync();
+        await ReleaseKernelFlowsAsync(Database);
+        await Database.DisposeAsync();
     }
 
-    private IConnectionTable TableOf(OpenFlowConnection connection) => DatapathTypes.IsKernel(_bridge!.DatapathType)
+    private IConnectionTable TableOf(OpenFlowConnection connection) => DatapathTypes.IsKernel(_database.Bridge!.DatapathType)
         ? new KernelConnectionTable(FlushFailed)
-        : new UserspaceConnectionTable(connection, _bridge.DatapathType, runDirectory, FlushFailed);
+        : new UserspaceConnectionTable(connection, _database.Bridge.DatapathType, runDirectory, FlushFailed);
 
     private void FlushFailed(string reason) =>
         NoticeOnce("flush", $"connections can't be flushed ({reason}); a new pod may inherit its address's old connections until they time out");
@@ -212,37 +196,122 @@ public sealed partial class OvsSwitch(string database, string runDirectory, Time
             _purge.Schedule(_closing.Token);
     }
 
-    private PortSpec SpecOf(WantedPort port)
+    /// <summary>After a lost session, asks the next ovs-vswitchd to leave the kernel's flows alone.</summary>
+    private Task HoldKernelFlowsAsync()
     {
-        var ids = ImmutableSortedDictionary<string, string>.Empty
-            .Add(ExternalIds.Owner, _bridge!.Bridge)
-            .Add(ExternalIds.Attachment, port.Attachment.ToString())
-            .Add(ExternalIds.AttachedMac, port.Mac.ToString());
-        if (port.Pod is { } pod)
+        if (_holding.IsCompleted && _openFlow is { Disconnected.IsCompleted: true } && Database is { Monitor.IsCurrent: true } && !_closing.IsCancellationRequested)
+            _holding = HoldAsync(Database);
+        return _holding;
+
+        async Task HoldAsync(OpenVSwitchDatabase db)
         {
-            ids = ids.Add(ExternalIds.PodNamespace, pod.Namespace).Add(ExternalIds.PodName, pod.Name)
-                .Add(ExternalIds.PodUid, pod.Uid);
+            try
+            {
+                await FlowRestoreWait.SetAsync(db, _database.Bridge!, _closing.Token);
+            }
+            catch (Exception e) when (e is OvsdbException or OperationCanceledException)
+            {
+                // The database has stopped too. The next attempt to connect tries again.
+            }
         }
-        return new PortSpec(port.Name.Value)
-        {
-            OfPortRequest = port.OfPort.Value,
-            PortExternalIds = ids.Add(ExternalIds.Record, port.Record),
-            InterfaceExternalIds = ids,
-        };
     }
 
-    private async Task DatabaseAsync(string operation, Func<OpenVSwitchDatabase, Task> work)
+    /// <summary>The next agent may be of a release that does not know the flag, or there may be none.</summary>
+    private async Task ReleaseKernelFlowsAsync(OpenVSwitchDatabase db)
     {
-        if (_db is null)
-            throw new SwitchException(operation, "not connected to Open vSwitch's database", isTransient: true);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
         try
         {
-            await work(_db);
+            await _holding;
+            await FlowRestoreWait.ClearAsync(db, deadline.Token);
         }
-        catch (OvsdbException e)
+        catch (Exception e) when (e is OvsdbException or OperationCanceledException)
         {
-            throw new SwitchException(operation, e.Message, e.IsTransient || e.IsOutcomeUnknown, e);
+            notice($"flow-restore-wait stays set in Open vSwitch until an agent runs again: {e.Message}");
         }
+    }
+
+    private async Task OpenBridgeAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        if (_openFlow is { Disconnected.IsCompleted: false })
+            return;
+        var connection = await OpenFlowConnection.ConnectAsync($"unix:{runDirectory}/{bridge.Bridge}.mgmt", time, null, cancellationToken);
+        try
+        {
+            await CheckDatapathAsync(bridge, cancellationToken);
+            HasMeters = await HasMetersAsync(connection, cancellationToken);
+            await MonitorFlowsAsync(connection, cancellationToken);
+            // Services on the userspace datapath, and the guard of the overlay port, match the port of a first fragment.
+            await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
+            if (PacketReceived is { } received)
+                await connection.ReceivePacketsAsync(received, cancellationToken);
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
+        var lost = _openFlow;
+        _openFlow = connection;
+        _ = WatchAsync(connection);
+        if (lost is not null)
+            await lost.DisposeAsync();
+    }
+
+    private async Task CheckDatapathAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        DatapathFeatures features;
+        try
+        {
+            features = await DatapathFeatures.ReadAsync(UnixctlClient.Find(runDirectory), bridge.Bridge, cancellationToken);
+        }
+        catch (UnixctlException e)
+        {
+            NoticeOnce("features", $"the datapath's features are not checked: {e.Message}");
+            return;
+        }
+        _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
+        if (_datapathLimits is not null)
+            NoticeOnce("features", _datapathLimits);
+        _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
+        PurgeSoon();
+    }
+
+    private static async Task<bool> HasMetersAsync(OpenFlowConnection connection, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await connection.CountPossibleMetersAsync(cancellationToken) > 0;
+        }
+        catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
+        {
+            return false;
+        }
+    }
+
+    private async Task MonitorFlowsAsync(OpenFlowConnection connection, CancellationToken cancellationToken)
+    {
+        var loop = SynchronizationContext.Current!;
+        try
+        {
+            await connection.MonitorFlowsAsync(
+                () => loop.Post(static self => ((OvsSwitch)self!).FlowsMeddled?.Invoke(), this), (byte)PipelineTable.ServiceAffinity, cancellationToken);
+        }
+        catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
+        {
+            NoticeOnce("monitor", $"Open vSwitch {Version} can't report flows that others change ({e.ErrorName}); "
+                + "the agent finds such changes when it next compares the flows (--audit-interval)");
+        }
+    }
+
+    private async Task WatchAsync(OpenFlowConnection connection)
+    {
+        await connection.Disconnected;
+        if (!ReferenceEquals(connection, _openFlow))
+            return;
+        // At once: a service manager starts the next ovs-vswitchd within milliseconds.
+        _ = HoldKernelFlowsAsync();
+        Changed?.Invoke();
     }
 
     private async Task OpenFlowAsync(string operation, Func<OpenFlowConnection, Task> work)

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 
 namespace Fabric.Datapath.Pipeline;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Linux;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

@@ -21,13 +21,10 @@ namespace Fabric.Node.Policies;
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
-public sealed partial class PolicyFollower : IAgentPart, IFactSource
+public sealed class PolicyFollower : IAgentPart, IFactSource
 {
     /// <summary>The reason of the Event on a pod that is closed because nobody can say what selects it.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";
-
-    /// <summary>How long an ADD waits to learn what selects its pod.</summary>
-    public static TimeSpan KnowWithin { get; } = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -40,7 +37,6 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     /// </summary>
     private static readonly TimeSpan LostMembersWithin = SharedPeers.FirstWithin + TimeSpan.FromSeconds(3);
 
-    private readonly IKubernetesApi _api;
     private readonly KnownPods _known;
     private readonly NodeFold _fold;
     private readonly TimeProvider _time;
@@ -53,19 +49,10 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
     private readonly SharedPeers _peers;
     private readonly OwnPods _own;
+    private readonly PolicyAdmission _admission;
     private readonly AsyncSignal _wake = new();
     private readonly ChangeSignal _wrote = new();
 
-    /// <summary>Raised when something may have become known.</summary>
-    private readonly ChangeSignal _changed = new();
-
-    /// <summary>Pods that were to be attached before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
-    private readonly SortedDictionary<string, PodRef> _early = new(StringComparer.Ordinal);
-
-    /// <summary>Whom each policy selects.</summary>
-    private readonly Dictionary<PolicyRef, PodScope> _subjects = [];
-
-    private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
     private ImmutableSortedSet<PeerSelector> _followed = [];
 
     /// <summary>Those of <see cref="_followed"/> that came last, and when.</summary>
@@ -82,11 +69,6 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     /// <summary>What the journal has not taken yet.</summary>
     private HeardPolicies.Step? _next;
 
-    private bool _isKnown;
-
-    /// <summary>Whether a pod was closed since the API last answered for one.</summary>
-    private bool _isClosing;
-
     private long _written;
     private string? _fault;
 
@@ -96,7 +78,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeFold fold, IEntityHost host, IPeerSource? others, TimeProvider time,
         AgentLog log, Func<double> jitter)
     {
-        (_api, _known, _fold, _time, _log) = (api, pods, fold, time, log);
+        (_known, _fold, _time, _log) = (pods, fold, time, log);
         var node = options.NodeName;
         _logged = options.LoggedDrops;
         _journal = WriterOf(host, fold, node);
@@ -111,6 +93,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
         };
         _policies = new HeardPolicies(_peers.Members);
         _own = new OwnPods(time, Set, Remove);
+        _admission = new PolicyAdmission(api, _own, _objects, _journal, Hear, (pod, text) => Closed?.Invoke(pod, text), time, log);
         pods.Changed += note =>
         {
             _own.Watched(note);
@@ -132,6 +115,40 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
     internal SharedPeers Peers => _peers;
 
     public PolicyFacts Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
+
+    /// <summary>This node's pods whose labels are known.</summary>
+    public IEnumerable<PolicyPod> Pods => _own.Known;
+
+    /// <summary>The cluster's policies and the labels of its namespaces; null until they have been read.</summary>
+    public FollowedPolicies? Followed => _admission.IsKnown
+        ? new FollowedPolicies([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
+        : null;
+
+    public bool HasSynced => _fold.State.Policies.AreRead;
+
+    /// <summary>
+    /// Completes once the journal has the pod's policies, so that they apply from its first packet on. A known pod that no policy selects is answered at
+    /// once. If it can't be known within about two seconds what selects the pod, it is isolated until that is known.
+    /// </summary>
+    /// <returns>Why the pod can't be attached now; or null.</returns>
+    public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
+    {
+        _own.Look(_fold.State);
+        if (_admission.IsWithoutRights)
+            return null;
+        await _admission.AdmitAsync(pod, cancellationToken);
+        var wanted = _policies.Count;
+        if (_written >= wanted)
+            return null;
+        while (true)
+        {
+            var seen = _wrote.Count;
+            _wake.Set();
+            await _wrote.WaitAsync(seen, cancellationToken);
+            if (_written >= wanted || _fault is not null)
+                return _written >= wanted ? null : $"what policies mean for the pod can't be journalled: {_fault}";
+        }
+    }
 
     /// <summary>Tells how far ports and flows follow the journal.</summary>
     public void Reconciled(long ordering)
@@ -164,7 +181,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
             await TaskGroup.RunAsync(
                 [
                     _objects.RunAsync(_wake.Set, term.Token), _peers.RunAsync(term.Token), _faults.RunAsync(term.Token), _services.RunAsync(term.Token),
-                    WatchPodsAsync(term.Token), AskForUnknownAsync(term.Token), KeepAsync(term.Token),
+                    WatchPodsAsync(term.Token), _admission.AskForUnknownAsync(_known, _wake.Set, term.Token), KeepAsync(term.Token),
                 ], term);
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -199,21 +216,23 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
         while (true)
         {
             await _wake.WaitAsync(cancellationToken);
-            _changed.Raise();
+            _admission.Recheck();
             _own.Look(_fold.State);
             LookAtNodes();
             // Labels that are not known would look as if nothing selected the pod.
-            if (!_isKnown && _objects.HaveSynced && _known.All is not null && !_own.Unknown.Any())
+            if (!_admission.IsKnown && _objects.HaveSynced && _known.All is not null && !_own.Unknown.Any())
             {
-                Know();
-                _changed.Raise();
+                _admission.Know();
+                _next = _policies.All("the cluster's policies have been read", _time.GetTimestamp());
+                _admission.Recheck();
             }
-            if (_isKnown)
+            if (_admission.IsKnown)
                 await AwaitMembersAsync(cancellationToken);
             if ((_next ??= _policies.Next()) is not { } step)
                 continue;
             var before = _journal.State;
-            var fault = await _journal.WriteAsync(state => PolicyChangeParts.Of(_isKnown ? _policies.ChangeFrom(state, step) : ChangeWhileUnknown(state)));
+            var fault = await _journal.WriteAsync(
+                state => PolicyChangeParts.Of(_admission.IsKnown ? _policies.ChangeFrom(state, step) : _admission.ChangeWhileUnknown(state)));
             if (fault is not null && _fault is null)
                 _log.Warn($"what policies mean for this node's pods can't be journalled, so what was true last holds: {fault}");
             _fault = fault;
@@ -228,24 +247,6 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
         }
     }
 
-    private void Know()
-    {
-        _isKnown = true;
-        _early.Clear();
-        _next = _policies.All("the cluster's policies have been read", _time.GetTimestamp());
-    }
-
-    /// <summary>The closed pods, and no others: all else that the journal has holds until it can be compared.</summary>
-    private PoliciesChanged ChangeWhileUnknown(PolicyState state)
-    {
-        ImmutableArray<PodPolicies> closed =
-        [
-            .. _early.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
-                .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, IsClosed: true, IsIngressIsolated: true, IsEgressIsolated: true, [])),
-        ];
-        return new PoliciesChanged(NobodyKnows(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
-    }
-
     /// <summary>A new rule would let nobody through until its sets have members, so it waits for them a moment.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
@@ -255,14 +256,9 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
             await _wake.WaitAsync(within - waited, _time, cancellationToken);
     }
 
-    /// <summary>
-    /// An agent with the roles of a release that knew no policies goes on like that one, and says so. One that has read them once holds to what it knows.
-    /// </summary>
-    private bool IsWithoutRights => !_journal.State.AreRead && _objects.AreForbidden;
-
     private IEnumerable<string> Conditions()
     {
-        if (IsWithoutRights)
+        if (_admission.IsWithoutRights)
             yield return "policies are not enforced, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (!_journal.State.AreRead)
             yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
@@ -297,9 +293,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
 
     private void Heard(PolicyRef policy, PolicyNote? note)
     {
-        _subjects.Remove(policy);
-        if (note?.Definition.Subject is { } subject)
-            _subjects[policy] = subject;
+        _admission.SetSubject(policy, note?.Definition.Subject);
         _faults.Heard(policy, note);
         if (note is null)
         {
@@ -318,9 +312,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
             _log.Warn($"Namespace {ns}, {problem}");
         var labels = note?.Labels;
         _peers.SetNamespace(ns, labels);
-        _namespaces.Remove(ns);
-        if (labels is not null)
-            _namespaces[ns] = labels;
+        _admission.SetNamespace(ns, labels);
         if (labels is null)
             Hear($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
         else
@@ -345,7 +337,7 @@ public sealed partial class PolicyFollower : IAgentPart, IFactSource
 
     private void Remove(string ns, string name)
     {
-        _early.Remove(PodPolicies.KeyOf(ns, name, null));
+        _admission.Forget(ns, name);
         _peers.RemoveOwn(ns, name);
         Hear($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
     }

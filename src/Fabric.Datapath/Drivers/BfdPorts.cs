@@ -8,12 +8,12 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>Paths to peers, watched by BFD (RFC 5880).</summary>
+/// <summary>The ports by which BFD watches the paths to peers (RFC 5880).</summary>
 /// <remarks>
 /// Each peer has a port with the overlay's encapsulation and UDP port, but with a VNI that no network has. The port carries only BFD's packets, so no
 /// flow refers to it, and pods' packets still use the one tunnel port. For incoming packets Open vSwitch prefers the port with remote_ip and key.
 /// </remarks>
-public sealed partial class OvsSwitch
+internal sealed class BfdPorts(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigured bridge)
 {
     /// <summary>
     /// After three lost packets a path counts as down. A node with 1,000 peers sends and receives 1,000 packets of 66 bytes per second.
@@ -24,28 +24,19 @@ public sealed partial class OvsSwitch
     /// How many ports one call removes. Open vSwitch takes about 15 ms for each, one after the other, so a thousand at once would delay pods for that
     /// long.
     /// </summary>
-    private const int MostRemoved = 4;
+    private const int MaxRemoved = 4;
 
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths => _ports?.Paths ?? ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
-
-    public async Task<bool> WatchPathsAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken)
+    /// <inheritdoc cref="ISwitch.WatchPathsAsync"/>
+    public async Task<bool> ReconcileAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken)
     {
-        var isDone = false;
-        await DatabaseAsync($"watch {paths.Length} paths", async db => isDone = await WatchAsync(db, paths, cancellationToken));
-        return isDone;
-    }
-
-    private async Task<bool> WatchAsync(OpenVSwitchDatabase db, ImmutableArray<WantedPath> paths, CancellationToken cancellationToken)
-    {
-        Drain();
         var wanted = paths.ToDictionary(p => NameOf(p.Peer).Value, StringComparer.Ordinal);
         var ours = db.View.Interfaces.Values.Where(i => i.ExternalIds.ContainsKey(ExternalIds.Peer)
-            && i.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == _bridge!.Bridge).ToArray();
+            && i.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == bridge.Bridge).ToArray();
         var kept = ours.Where(i => wanted.TryGetValue(i.Name, out var path) && BridgeSetup.Fits(i, SpecOf(path, (int)(i.OfPortRequest ?? 0))))
             .ToDictionary(i => i.Name, StringComparer.Ordinal);
         var gone = ours.Select(i => i.Name).Where(n => !kept.ContainsKey(n)).ToArray();
-        await db.RemovePortsAsync(_bridge!.Bridge, [.. gone.Take(MostRemoved)], cancellationToken);
-        var there = ours.Select(i => i.Name).Except(gone.Take(MostRemoved)).ToHashSet(StringComparer.Ordinal);
+        await db.RemovePortsAsync(bridge.Bridge, [.. gone.Take(MaxRemoved)], cancellationToken);
+        var there = ours.Select(i => i.Name).Except(gone.Take(MaxRemoved)).ToHashSet(StringComparer.Ordinal);
         using var numbers = FreeNumbers(ours).GetEnumerator();
         var missing = ImmutableArray.CreateBuilder<PortSpec>();
         foreach (var (name, path) in wanted)
@@ -54,9 +45,8 @@ public sealed partial class OvsSwitch
                 missing.Add(SpecOf(path, numbers.Current));
         }
         if (missing.Count > 0)
-            await db.AddPortsAsync(_bridge.Bridge, missing.ToImmutable(), cancellationToken);
-        Drain();
-        return gone.Length <= MostRemoved;
+            await db.AddPortsAsync(bridge.Bridge, missing.ToImmutable(), cancellationToken);
+        return gone.Length <= MaxRemoved;
     }
 
     private static IEnumerable<int> FreeNumbers(IEnumerable<InterfaceRow> there)
@@ -78,17 +68,17 @@ public sealed partial class OvsSwitch
     private PortSpec SpecOf(WantedPath path, int ofPort)
     {
         var ids = ImmutableSortedDictionary<string, string>.Empty
-            .Add(ExternalIds.Owner, _bridge!.Bridge)
+            .Add(ExternalIds.Owner, bridge.Bridge)
             .Add(ExternalIds.Peer, path.Peer.Value);
         var options = ImmutableSortedDictionary<string, string>.Empty
             .Add("remote_ip", path.Remote.ToString())
             .Add("local_ip", path.Local.ToString())
             .Add("key", Vni.OfPaths.ToString());
-        if (_bridge.Overlay != OverlayKind.Gre)
-            options = options.Add("dst_port", Text(_bridge.OverlayPort));
+        if (bridge.Overlay != OverlayKind.Gre)
+            options = options.Add("dst_port", Text(bridge.OverlayPort));
         return new PortSpec(NameOf(path.Peer).Value)
         {
-            Type = TunnelPortShape.TypeOf(_bridge), Options = options, OfPortRequest = ofPort, PortExternalIds = ids, InterfaceExternalIds = ids,
+            Type = TunnelPortShape.TypeOf(bridge), Options = options, OfPortRequest = ofPort, PortExternalIds = ids, InterfaceExternalIds = ids,
             Bfd = ImmutableSortedDictionary<string, string>.Empty
                 .Add("enable", "true").Add("min_rx", Text(BfdIntervalMilliseconds)).Add("min_tx", Text(BfdIntervalMilliseconds)),
         };

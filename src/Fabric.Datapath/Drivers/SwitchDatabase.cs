@@ -1,0 +1,208 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.Ovsdb;
+using Fabric.Ovs.Ovsdb.OpenVSwitch;
+
+namespace Fabric.Datapath.Drivers;
+
+/// <summary>The OVSDB half of <see cref="OvsSwitch"/>: the session, and the bridge's ports as it reports them. Lives on the event loop.</summary>
+internal sealed class SwitchDatabase(string database, TimeProvider time)
+{
+    private OvsdbSubscription? _changes;
+    private BridgeSetup? _setup;
+    private long _removalConfig;
+
+    public Action? Changed { get; set; }
+
+    /// <summary>Null before the first connection.</summary>
+    public OpenVSwitchDatabase? Session { get; private set; }
+
+    public SwitchPorts? Ports { get; private set; }
+
+    public BridgeEvent.BridgeConfigured? Bridge { get; set; }
+
+    public string? BridgeFault { get; private set; }
+
+    public async Task OpenAsync(string bridge, CancellationToken cancellationToken)
+    {
+        if (Session is null)
+        {
+            Session = await OpenVSwitchDatabase.ConnectAsync(database, time, null, cancellationToken);
+            Ports = new SwitchPorts(bridge);
+            _changes = Session.Monitor.Subscribe(16_384);
+            _ = FollowAsync(_changes);
+        }
+        await Session.Client.WaitConnectedAsync(cancellationToken);
+        await Session.Monitor.WaitAsync(_ => Session.Monitor.IsCurrent ? Session : null, cancellationToken);
+        Drain();
+    }
+
+    public async Task SetUpAsync(BridgeSetup setup, Func<OpenVSwitchDatabase, CancellationToken, Task> takeOver, CancellationToken cancellationToken)
+    {
+        _setup = setup;
+        await RunAsync($"set up bridge {Bridge!.Bridge}", async db =>
+        {
+            await takeOver(db, cancellationToken);
+            await setup.ApplyAsync(db, cancellationToken);
+        });
+        Drain();
+        if ((BridgeFault = setup.FaultIn(Session!.Monitor.Snapshot)) is { } fault)
+            throw new SwitchException($"set up bridge {Bridge.Bridge}", fault, isTransient: true);
+    }
+
+    public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await OpenAsync(bridge, cancellationToken);
+            return [.. Session!.Monitor.Snapshot["Port"].Values
+                .Where(p => p["external_ids"][ExternalIds.Owner]?.AsString() == bridge)
+                .Select(p => p["external_ids"][ExternalIds.Record]?.AsString())
+                .OfType<string>()];
+        }
+        catch (OvsdbException e)
+        {
+            throw new SwitchException("read the ports' records", e.Message, e.IsTransient, e);
+        }
+    }
+
+    public ImmutableSortedSet<string> ForeignPorts => Session is { View: var view } && Bridge is { Bridge: var bridge }
+        ? [.. view.PortsOf(bridge)
+            .Where(p => p.Name != bridge && p.ExternalIds.GetValueOrDefault(ExternalIds.Owner) != bridge)
+            .Select(p => p.Name)]
+        : [];
+
+    public async Task<ImmutableSortedDictionary<InterfaceName, string>> AddPortsAsync(
+        ImmutableArray<WantedPort> ports, CancellationToken cancellationToken)
+    {
+        var refused = ImmutableSortedDictionary<InterfaceName, string>.Empty;
+        await RunAsync($"add {ports.Length} ports", async db =>
+        {
+            // OVSDB may have reported a taken name that is not read yet.
+            Drain();
+            refused = ports.Where(p => Ports!.IsTaken(p.Name)).ToImmutableSortedDictionary(p => p.Name, p =>
+                $"Open vSwitch has a port {p.Name} that Fabric did not make; remove it (ovs-vsctl del-port {p.Name})");
+            ImmutableArray<PortSpec> missing =
+                [.. ports.Where(p => !refused.ContainsKey(p.Name) && !Ports!.ByName.ContainsKey(p.Name)).Select(SpecOf)];
+            if (missing.IsEmpty)
+                return;
+            try
+            {
+                await db.AddPortsAsync(Bridge!.Bridge, missing, cancellationToken);
+            }
+            catch (OvsdbException e) when (e.Code == OvsdbErrorCode.ConstraintViolation)
+            {
+                // Somebody has taken a name since OVSDB last reported. The next attempt knows by whom.
+                throw new SwitchException($"add {ports.Length} ports", e.Message, isTransient: true, e);
+            }
+            Drain();
+        });
+        return refused;
+    }
+
+    public Task RemovePortsAsync(ImmutableArray<InterfaceName> ports, CancellationToken cancellationToken) => RunAsync(
+        $"remove {ports.Length} ports", async db =>
+        {
+            foreach (var name in ports)
+            {
+                if (db.Monitor.Snapshot["Port"].FirstOrDefault(p => p.Value["name"].Text == name.Value) is not { Value: not null } row
+                    || row.Value["external_ids"][ExternalIds.Owner]?.AsString() != Bridge!.Bridge)
+                    continue;
+                // The userspace datapath stalls at each removal, so wait for one before the next is sent. Nobody needs to wait for the last one,
+                // because its flows are gone already.
+                if (_removalConfig > 0)
+                    await db.WaitAppliedAsync(_removalConfig, cancellationToken);
+                _removalConfig = await db.CommitAsync(OpenVSwitchTransactions.RemovePort(Bridge.Bridge, row.Key), cancellationToken);
+            }
+            Drain();
+        });
+
+    public async Task<bool> WatchPathsAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken)
+    {
+        var isDone = false;
+        await RunAsync($"watch {paths.Length} paths", async db =>
+        {
+            Drain();
+            isDone = await new BfdPorts(db, Bridge!).ReconcileAsync(paths, cancellationToken);
+            Drain();
+        });
+        return isDone;
+    }
+
+    public void StopFollowing() => _changes?.Dispose();
+
+    public async Task RunAsync(string operation, Func<OpenVSwitchDatabase, Task> work)
+    {
+        if (Session is null)
+            throw new SwitchException(operation, "not connected to Open vSwitch's database", isTransient: true);
+        try
+        {
+            await work(Session);
+        }
+        catch (OvsdbException e)
+        {
+            throw new SwitchException(operation, e.Message, e.IsTransient || e.IsOutcomeUnknown, e);
+        }
+    }
+
+    private PortSpec SpecOf(WantedPort port)
+    {
+        var ids = ImmutableSortedDictionary<string, string>.Empty
+            .Add(ExternalIds.Owner, Bridge!.Bridge)
+            .Add(ExternalIds.Attachment, port.Attachment.ToString())
+            .Add(ExternalIds.AttachedMac, port.Mac.ToString());
+        if (port.Pod is { } pod)
+        {
+            ids = ids.Add(ExternalIds.PodNamespace, pod.Namespace).Add(ExternalIds.PodName, pod.Name)
+                .Add(ExternalIds.PodUid, pod.Uid);
+        }
+        return new PortSpec(port.Name.Value)
+        {
+            OfPortRequest = port.OfPort.Value,
+            PortExternalIds = ids.Add(ExternalIds.Record, port.Record),
+            InterfaceExternalIds = ids,
+        };
+    }
+
+    private async Task FollowAsync(OvsdbSubscription changes)
+    {
+        // Drain takes what it needs at once; this only waits for more.
+        while (await changes.Events.WaitToReadAsync())
+            Drain();
+    }
+
+    /// <summary>Takes in everything that OVSDB has reported. When a commit completes, its changes have been reported.</summary>
+    private void Drain()
+    {
+        if (_changes is null)
+            return;
+        var (any, affectsSetup) = (false, false);
+        while (_changes.Events.TryRead(out var happened))
+        {
+            any = true;
+            affectsSetup |= happened is not OvsdbMonitorEvent.Changed rows || rows.Changes.Any(change => _setup?.IsAffectedBy(change) == true);
+            switch (happened)
+            {
+                case OvsdbMonitorEvent.Initial initial:
+                    Ports!.Reset(initial.Snapshot);
+                    break;
+                case OvsdbMonitorEvent.Changed changed:
+                    Ports!.Apply(changed.Changes);
+                    break;
+                case OvsdbMonitorEvent.Resynchronised resynchronised:
+                    Ports!.Reset(resynchronised.Snapshot);
+                    break;
+                case OvsdbMonitorEvent.Lagged:
+                    Ports!.Reset(Session!.Monitor.Snapshot);
+                    break;
+                case OvsdbMonitorEvent.ConnectionLost:
+                    break;
+            }
+        }
+        if (affectsSetup)
+            BridgeFault = _setup?.FaultIn(Session!.Monitor.Snapshot);
+        if (any)
+            Changed?.Invoke();
+    }
+}

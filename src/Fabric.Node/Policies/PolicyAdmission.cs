@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Node.Kubernetes;
+using Fabric.Policy;
+
+namespace Fabric.Node.Policies;
+
+/// <summary>Finds the labels of a pod that is being attached, and closes the pod while it is not known which policies select it.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+/// <param name="hear">Receives a change of what policies mean here, with its reason.</param>
+/// <param name="report">Receives each pod that is closed, with a sentence for people.</param>
+internal sealed class PolicyAdmission(
+    IKubernetesApi api, OwnPods own, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> hear,
+    Action<PodRef, string> report, TimeProvider time, AgentLog log)
+{
+    /// <summary>How long an ADD waits to learn what selects its pod.</summary>
+    private static readonly TimeSpan KnowWithin = TimeSpan.FromSeconds(2);
+
+    /// <summary>Raised when something may have become known.</summary>
+    private readonly ChangeSignal _changed = new();
+
+    /// <summary>Pods that were to be attached before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
+    private readonly SortedDictionary<string, PodRef> _early = new(StringComparer.Ordinal);
+
+    /// <summary>Whom each policy selects.</summary>
+    private readonly Dictionary<PolicyRef, PodScope> _subjects = [];
+
+    private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
+
+    /// <summary>Whether a pod was closed since the API last answered for one.</summary>
+    private bool _isClosing;
+
+    /// <summary>Whether all policies, namespaces and pods of the node have been read once.</summary>
+    public bool IsKnown { get; private set; }
+
+    /// <summary>
+    /// An agent with the roles of a release that knew no policies goes on like that one, and says so. One that has read them once holds to what it knows.
+    /// </summary>
+    public bool IsWithoutRights => !journal.State.AreRead && objects.AreForbidden;
+
+    /// <summary>Completes once the pod's labels are known or do not matter, or the pod is closed.</summary>
+    public async ValueTask AdmitAsync(PodRef pod, CancellationToken cancellationToken)
+    {
+        // What holds for an attached pod holds for its further interfaces, and for a repeated ADD.
+        if (own.IsAttached(pod) || IsKnown && own.Knows(pod))
+            return;
+        if (!MaySelect(pod.Namespace))
+            Guess(pod);
+        else if (await UnknownAsync(pod, cancellationToken) is { } why)
+            Close(pod, why);
+    }
+
+    /// <summary>Called when something may have become known.</summary>
+    public void Recheck() => _changed.Raise();
+
+    public void Know()
+    {
+        IsKnown = true;
+        _early.Clear();
+    }
+
+    public void SetSubject(PolicyRef policy, PodScope? subject)
+    {
+        _subjects.Remove(policy);
+        if (subject is not null)
+            _subjects[policy] = subject;
+    }
+
+    public void SetNamespace(string ns, ImmutableSortedDictionary<string, string>? labels)
+    {
+        _namespaces.Remove(ns);
+        if (labels is not null)
+            _namespaces[ns] = labels;
+    }
+
+    public void Forget(string ns, string name) => _early.Remove(PodPolicies.KeyOf(ns, name, null));
+
+    /// <summary>The closed pods, and no others: all else that the journal has holds until it can be compared.</summary>
+    public PoliciesChanged ChangeWhileUnknown(PolicyState state)
+    {
+        ImmutableArray<PodPolicies> closed =
+        [
+            .. _early.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
+                .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, IsClosed: true, IsIngressIsolated: true, IsEgressIsolated: true, [])),
+        ];
+        return new PoliciesChanged(NobodyKnows(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
+    }
+
+    /// <summary>Whether there may be a policy for a pod of the namespace, whatever its labels are. What was true last counts.</summary>
+    private bool MaySelect(string ns) => IsKnown
+        ? _subjects.Values.Any(s => s.Namespace is { } only ? only == ns
+            : !_namespaces.TryGetValue(ns, out var labels) || s.Namespaces.Matches(NamespaceLabels.Of(ns, labels)))
+        : !journal.State.AreRead || journal.State.AnyExist;
+
+    /// <summary>Takes the pod for one without labels until they are known, because no policy asks for them.</summary>
+    private void Guess(PodRef pod)
+    {
+        if (!own.Knows(pod))
+            own.Expect(pod, PodNote.Without(pod), isGuess: true);
+    }
+
+    /// <returns>Null once the pod's labels and all policies are known; else why they are not.</returns>
+    private async Task<string?> UnknownAsync(PodRef pod, CancellationToken cancellationToken)
+    {
+        using var late = new CancellationTokenSource(KnowWithin, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        try
+        {
+            while (!IsKnown)
+            {
+                await _changed.WaitAsync(_changed.Count, ended.Token);
+                if (IsWithoutRights)
+                    return null;
+            }
+            if (!own.Knows(pod))
+                own.Expect(pod, await AskAsync(pod, ended.Token));
+            return null;
+        }
+        catch (KubernetesException e)
+        {
+            return e.Message;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return $"the Kubernetes API has not answered within {KnowWithin.TotalSeconds:0} s";
+        }
+    }
+
+    /// <summary>Asks the API for a pod that its watch does not have.</summary>
+    /// <remarks>
+    /// Containers may have no Pod: it was deleted, or Kubernetes never had it. Then it is judged as a pod without labels, because policies select Pods.
+    /// </remarks>
+    /// <exception cref="KubernetesException">It does not answer.</exception>
+    private async Task<PodNote> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    {
+        PodNote? note = null;
+        try
+        {
+            note = PodNote.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+        {
+            // There is none.
+        }
+        _isClosing = false;
+        return note?.IsFor(pod) == true ? note : PodNote.Without(pod);
+    }
+
+    private void Close(PodRef pod, string why)
+    {
+        if (!IsKnown)
+            _early[PodPolicies.KeyOf(pod.Namespace, pod.Name, null)] = pod;
+        var isNew = !own.Knows(pod);
+        if (isNew)
+            own.Expect(pod, null);
+        hear(NobodyKnows($"{pod}"), policies =>
+        {
+            if (isNew)
+                policies.Close(pod.Namespace, pod.Name);
+        });
+        var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API tells: {why}";
+        if (!_isClosing)
+            log.Warn($"pod {pod} is closed, and so are others until the Kubernetes API answers: {text}");
+        _isClosing = true;
+        report(pod, text);
+    }
+
+    private static string NobodyKnows(string pods) => $"nobody could say which policies select pod {pods}";
+
+    /// <summary>
+    /// Asks for attached pods whose labels are not known, until they are. As a rule the watch brings them first, but it has nothing of a container without
+    /// a Pod.
+    /// </summary>
+    public async Task AskForUnknownAsync(KnownPods known, Action learned, CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(TimeSpan.FromSeconds(5));
+        while (true)
+        {
+            var seen = known.Synced.Count;
+            if (known.All is null)
+            {
+                await known.Synced.WaitAsync(seen, cancellationToken);
+                continue;
+            }
+            own.ForgetLate();
+            TimeSpan wait;
+            try
+            {
+                foreach (var pod in own.Unknown.ToList())
+                    own.Learn(pod, await AskAsync(pod, cancellationToken));
+                wait = backoff.Reset();
+            }
+            catch (KubernetesException)
+            {
+                wait = backoff.Next();
+            }
+            learned();
+            await Task.Delay(wait, time, cancellationToken);
+        }
+    }
+}
