@@ -1,6 +1,5 @@
 using System.Net;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 

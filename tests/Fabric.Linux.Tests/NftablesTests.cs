@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Xunit.Abstractions;
@@ -91,6 +92,26 @@ public sealed class NftablesTests(ITestOutputHelper output)
         var moved = scratch.Exec("nft", "list", "ruleset");
         Assert.Contains("elements = { 172.18.0.9 }", moved, StringComparison.Ordinal);
         Assert.DoesNotContain("172.18.0.3", moved, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void An_extension_adds_its_chains_and_its_rules_come_before_those_that_accept()
+    {
+        Require();
+        using var scratch = new ScratchNamespace();
+        using var nft = NftContext.OpenIn(scratch.Handle);
+
+        nft.Run(NodeRuleset.Render(Ruleset with { Extensions = [new DiscardRules()] }));
+
+        Assert.Matches("jump discard\\s+iifname \"fabt-gw\" accept", nft.Run($"list chain inet {Ruleset.TableName} forward"));
+        Assert.DoesNotContain("discard", nft.Run($"list chain inet {Ruleset.TableName} input"), StringComparison.Ordinal);
+    }
+
+    private sealed class DiscardRules : INodeRules
+    {
+        public void WriteChains(StringBuilder text, NodeRulesetSpec spec) => text.Append("chain discard {\nudp dport 9 drop\n}\n");
+
+        public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain == NodeChain.Forward ? ["jump discard"] : [];
     }
 
     [SkippableFact]

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Messages;
 using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.Cluster;

@@ -58,7 +58,8 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         foreach (var family in families)
             Routes(request, plan, family, link, changes);
         Ruleset(request, plan, changes);
-        var network = new HostNetwork(host, connections, _settings, [.. there.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
+        var network = new HostNetwork(
+            host, connections, _settings, [.. there.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
         foreach (var feature in request.Features)
         {
             feature.Apply(network, _applied.GetValueOrDefault(feature.GetType()));

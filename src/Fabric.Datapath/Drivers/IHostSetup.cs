@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>Gives what a feature wants of the host in a state whose bridge is configured. Called on the event loop after each change, so it must be cheap.</summary>
+/// <summary>Gives what a feature wants of the host in a state whose bridge is configured. It must be cheap: each change of the state calls it.</summary>
 public delegate IHostSetup HostFeature(NodeState state);
 
 /// <summary>What a feature wants of the host network: nftables rules, routes, devices and settings.</summary>

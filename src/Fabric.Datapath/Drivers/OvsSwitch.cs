@@ -64,9 +64,11 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     public Task<ImmutableSortedDictionary<InterfaceName, string>> AddPortsAsync(ImmutableArray<WantedPort> ports, CancellationToken cancellationToken) =>
         _database.AddPortsAsync(ports, cancellationToken);
 
-    public Task RemovePortsAsync(ImmutableArray<InterfaceName> ports, CancellationToken cancellationToken) => _database.RemovePortsAsync(ports, cancellationToken);
+    public Task RemovePortsAsync(ImmutableArray<InterfaceName> ports, CancellationToken cancellationToken) =>
+        _database.RemovePortsAsync(ports, cancellationToken);
 
-    public Task<bool> WatchPathsAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken) => _database.WatchPathsAsync(paths, cancellationToken);
+    public Task<bool> WatchPathsAsync(ImmutableArray<WantedPath> paths, CancellationToken cancellationToken) =>
+        _database.WatchPathsAsync(paths, cancellationToken);
 
     public async Task ConnectAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
@@ -199,7 +201,8 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     /// <summary>After a lost session, asks the next ovs-vswitchd to leave the kernel's flows alone.</summary>
     private Task HoldKernelFlowsAsync()
     {
-        if (_holding.IsCompleted && _openFlow is { Disconnected.IsCompleted: true } && Database is { Monitor.IsCurrent: true } && !_closing.IsCancellationRequested)
+        if (_holding.IsCompleted && _openFlow is { Disconnected.IsCompleted: true } && Database is { Monitor.IsCurrent: true }
+            && !_closing.IsCancellationRequested)
             _holding = HoldAsync(Database);
         return _holding;
 

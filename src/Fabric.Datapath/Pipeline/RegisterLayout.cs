@@ -42,13 +42,13 @@ public static class RegisterLayout
     /// </summary>
     public static Subfield OfEgress { get; } = OxmField.Registers[0][10, 10];
 
-    /// <summary>reg0[11]: the packet has been looked up in the Services' zone without translation (<see cref="ServiceLookupFlows"/>).</summary>
+    /// <summary>reg0[11]: the packet has been looked up in the Services' zone without translation (<c>ServiceLookupFlows</c>).</summary>
     public static Subfield LookedUp { get; } = OxmField.Registers[0][11, 11];
 
-    /// <summary>reg0[12]: the packet has been through <see cref="SourcePortFlows"/>.</summary>
+    /// <summary>reg0[12]: the packet has been through <c>SourcePortFlows</c>.</summary>
     public static Subfield PortChecked { get; } = OxmField.Registers[0][12, 12];
 
-    /// <summary>reg0[13]: a fragment that is not to a Service has been through <see cref="UserspaceFragmentFlows"/>.</summary>
+    /// <summary>reg0[13]: a fragment that is not to a Service has been through <c>UserspaceFragmentFlows</c>.</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
 
     /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>

@@ -13,7 +13,8 @@ public sealed class PolicyFlowSource(bool logsDrops) : IFlowSource, IRefusalSour
 {
     private PolicyPlan? _plan;
 
-    public static CauseRule Causes { get; } = new(PoliciesChanged.StreamKind, [PolicyOwner.Kind], (e, after) => e is PoliciesChanged c ? OwnersOf(c, after) : []);
+    public static CauseRule Causes { get; } =
+        new(PoliciesChanged.StreamKind, [PolicyOwner.Kind], (e, after) => e is PoliciesChanged c ? OwnersOf(c, after) : []);
 
     /// <summary>The pods whose listening ports are known. A connection of another pod that conntrack has lost waits.</summary>
     public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

@@ -15,7 +15,7 @@ public interface IFlowSource
     /// <param name="network">The default network.</param>
     void Start(NodeState state, NetworkParameters network, bool hasMeters);
 
-    /// <summary>Brings the feature's flows in a plan to a state. An owner whose flows are unchanged keeps its array, and an unchanged plan is returned.</summary>
+    /// <summary>Brings the feature's flows in a plan to a state. Unchanged owners keep their arrays, and an unchanged plan its identity.</summary>
     Plan Update(Plan plan, NodeState state);
 
     /// <summary>Whether the plan must start again, because something has changed that <see cref="Start"/> has read.</summary>

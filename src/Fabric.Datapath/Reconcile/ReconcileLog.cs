@@ -31,7 +31,7 @@ internal sealed class ReconcileLog(
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
 
-    /// <summary>Records groups and ports that other programs made. With <c>--drift report</c> every audit finds the same ones, which are reported once.</summary>
+    /// <summary>Records groups and ports that other programs made. With <c>--drift report</c> every audit finds them, so only news count.</summary>
     public void RecordForeign(BridgeEvent.BridgeConfigured bridge, List<GroupDescription> groups, bool areRemoved, ImmutableSortedSet<string> ports)
     {
         var finding = string.Join('\n', groups);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;

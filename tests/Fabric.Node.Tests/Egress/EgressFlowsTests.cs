@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Egress;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -69,14 +68,11 @@ public sealed class EgressFlowsTests
             var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network, Cidr.Parse("10.96.0.0/12")));
             foreach (var (name, host) in new[] { ("a", 11), ("b", 12), ("c", 13), ("d", 14), ("e", 15) })
                 state = state.WithPod(name, host, [IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"10.244.1.{host}"))]);
-            return state with
+            ImmutableArray<EgressWay> ways = [Way(7, "192.0.2.7", peer), Way(8, "192.0.2.8", node), Way(9, "192.0.2.9", null)];
+            return state.With(state.Egress.Apply(change with { Ways = ways })) with
             {
                 Agent = new NodeEvent.AgentStarted(node, "uid", 1, "0.1.0", "boot", true),
                 Tunnels = state.Tunnels.Add(peer, new TunnelEvent.TunnelOpened(peer, "uid", PipelineExample.Peer.Vteps, PipelineExample.Peer.PodCidrs)),
-                Egress = state.Egress.Apply(change with
-                {
-                    Ways = [Way(7, "192.0.2.7", peer), Way(8, "192.0.2.8", node), Way(9, "192.0.2.9", null)],
-                }),
             };
         }
     }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath.Egress;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;

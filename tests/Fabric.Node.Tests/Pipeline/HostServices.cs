@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Services;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -67,7 +64,7 @@ internal sealed class HostServices(PipelineLab lab)
         node.SetNodeRules(spec => spec with
         {
             ServiceCidrs = [IPNetwork.Parse("10.96.0.0/12"), IPNetwork.Parse("fd00:10:96::/48")],
-            Services = new NodeServices
+            Services = new Linux.Nftables.NodeServices
             {
                 Mappings =
                 [

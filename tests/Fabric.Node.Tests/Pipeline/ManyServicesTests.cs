@@ -1,8 +1,6 @@
 using System.Globalization;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Scratch;

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -76,7 +74,8 @@ public sealed class MidStreamFlowsTests
             .With(new PoliciesChanged("a policy", [], [], [], [], [new PodPolicies("default", "db", null, false, ingress, egress, [])], []));
         var plan = new FeatureSet().NewFlowPlan();
         if (servers is not null)
-            plan.Sources.OfType<PolicyFlowSource>().Single().Servers = ImmutableDictionary<AttachmentId, PodServers>.Empty.Add(state.Ports.Keys.Single(), servers);
+            plan.Sources.OfType<PolicyFlowSource>().Single().Servers =
+                ImmutableDictionary<AttachmentId, PodServers>.Empty.Add(state.Ports.Keys.Single(), servers);
         var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow)
             .Where(f => (PipelineTable)f.Table is PipelineTable.ConntrackState or PipelineTable.MidStream);
         return FlowTables.Of([.. flows, Flow.Parse("ip actions=set_field:0xfab->reg3,ct(table=50,zone=4011)"), Flow.Parse("table=85 actions=output:9")]);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Lab;

@@ -3,7 +3,6 @@ using System.Globalization;
 using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

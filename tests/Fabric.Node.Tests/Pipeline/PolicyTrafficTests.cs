@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;

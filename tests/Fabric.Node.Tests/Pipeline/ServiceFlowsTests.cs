@@ -5,7 +5,6 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Services;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Services;
-using Fabric.History;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

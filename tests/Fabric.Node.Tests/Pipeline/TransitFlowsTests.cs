@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -43,7 +42,8 @@ public sealed class TransitFlowsTests
         { $"{Peer},{ToPeers},nw_src=10.2.0.9,nw_dst=10.3.0.9", "Forward" },
     };
 
-    private static ImmutableArray<Flow> Flows { get; } = [.. new FeatureSet().NewFlowPlan().For(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
+    private static ImmutableArray<Flow> Flows { get; } =
+        [.. new FeatureSet().NewFlowPlan().For(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     [Theory]
     [MemberData(nameof(Packets))]

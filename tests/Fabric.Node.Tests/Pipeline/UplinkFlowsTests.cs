@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

@@ -1,6 +1,5 @@
 using Fabric.Actors;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;

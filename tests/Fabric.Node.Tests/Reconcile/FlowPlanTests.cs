@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Contracts;
 using Fabric.Datapath.Features;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Tests;
 
@@ -21,7 +23,8 @@ public sealed class FlowPlanTests
     public void After_any_changes_the_plan_is_that_of_a_new_one(int seed)
     {
         var random = new Random(seed);
-        var (grown, state) = (new FeatureSet().NewFlowPlan(), NodeState.Initial with { Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge } });
+        var grown = new FeatureSet().NewFlowPlan();
+        var state = NodeState.Initial with { Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge } };
         for (var step = 0; step < 300; step++)
         {
             for (var changes = random.Next(1, 4); changes > 0; changes--)
@@ -41,6 +44,26 @@ public sealed class FlowPlanTests
         Assert.True(before == plan.For(with)[Port.Id(AttachmentOf(1))], "they were not even computed again");
         Assert.False(plan.For(state).ContainsKey(new PersistenceId("network", "blue")));
         Assert.True(before == plan.For(state)[Port.Id(AttachmentOf(1))]);
+    }
+
+    [Fact]
+    public void The_transport_decides_the_flows_of_a_peer_on_the_default_network()
+    {
+        var peer = new TunnelEvent.TunnelOpened(new NodeName("peer"), "uid", [IpAddress.Parse("172.30.0.2")], [Cidr.Parse("10.244.10.0/24")]);
+        var state = NodeState.Initial with
+        {
+            Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge }, Tunnels = NodeState.Initial.Tunnels.Add(peer.Peer, peer),
+        };
+
+        var flow = Assert.Single(new FlowPlan([], new DroppingTransport()).For(state)[Tunnel.Id(peer.Peer)]).Flow;
+
+        Assert.Equal((ulong)CauseSet.Of(Tunnel.Id(peer.Peer)).Id, flow.Cookie);
+    }
+
+    private sealed class DroppingTransport : IPeerTransport
+    {
+        public ImmutableArray<Flow> FlowsOf(NetworkParameters network, TunnelEvent.TunnelOpened peer, ulong causeSet) =>
+            [new Flow { Cookie = causeSet, Table = (byte)PipelineTable.Forward, Priority = 1, Match = Match.Any, Actions = ActionList.Drop }];
     }
 
     private static NodeState Change(NodeState state, Random random)
@@ -79,7 +102,7 @@ public sealed class FlowPlanTests
             network is { } name ? new VirtualAttachment(name, []) : null);
         var port = PortState.Absent.Apply(requested)
             .Apply(new PortEvent.AddressAssigned(pool, AddressPrefix.Parse($"10.9.0.{number + 2}/24"), IpAddress.Parse("10.9.0.1")))
-            .Apply(new PortEvent.OfPortAssigned(new OfPort((ushort)(64 + number))));
+            .Apply(new PortEvent.OfPortAssigned(new Messages.OfPort((ushort)(64 + number))));
         return state with { Ports = state.Ports.SetItem(AttachmentOf(number), port) };
     }
 

@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;

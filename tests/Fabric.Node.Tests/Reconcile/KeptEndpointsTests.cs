@@ -1,4 +1,3 @@
-using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;

@@ -1,9 +1,10 @@
+using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Pipeline;
+namespace Fabric.Datapath.Services;
 
 /// <summary>Lets a fragmented datagram begin a connection to a Service on the userspace datapath, where only its first fragment has a port to match.</summary>
 /// <remarks>
