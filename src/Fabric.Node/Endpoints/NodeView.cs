@@ -1,6 +1,5 @@
 using Fabric.Actors;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;

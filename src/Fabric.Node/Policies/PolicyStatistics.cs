@@ -1,5 +1,5 @@
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.History;
 
