@@ -7,15 +7,16 @@ using Fabric.Node.Endpoints;
 namespace Fabric.Node.Addresses;
 
 /// <summary>The admin routes for virtual IPs: their owners, and the nodes that announce them.</summary>
-public sealed class AddressRoutes(NodeReader reader) : IAdminRoutes
+/// <param name="read">Called on the event loop.</param>
+public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.State? Addresses, KnownPlaces Places)> read) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes => [new(AdminPaths.Addresses, AddressesAsync), new(AdminPaths.AddressPlaces, AssignmentsAsync, "after")];
 
     private async Task AddressesAsync(AdminRequest request)
     {
         var facts = await reader.ReadAsync(request.Aborted);
-        var answer = FloatingAnswers.Addresses(
-            facts.Now, facts.Cluster?.Addresses ?? new ClusterAddresses().Initial, facts.Cluster?.AddressPlaces, NodeAnswers.Cluster(facts.Cluster));
+        var (addresses, places) = await reader.OnLoopAsync(() => Task.FromResult(read()), request.Aborted);
+        var answer = FloatingAnswers.Addresses(facts.Now, addresses ?? new ClusterAddresses().Initial, places.State, NodeAnswers.Cluster(facts.Cluster));
         await request.WriteAsync(answer, AdminJson.Default.AddressesAnswer);
     }
 
@@ -24,8 +25,7 @@ public sealed class AddressRoutes(NodeReader reader) : IAdminRoutes
         var text = request.Query["after"].ToString();
         if (!long.TryParse(text.Length == 0 ? "0" : text, NumberStyles.None, CultureInfo.InvariantCulture, out var after))
             throw new AdminException(400, "after is the number of an event, from 0 on", "after", text);
-        var cluster = (await reader.ReadAsync(request.Aborted)).Cluster;
-        var known = new KnownPlaces(cluster?.AddressPlacesSequenceNr ?? 0, cluster?.AddressPlaces);
+        var known = await reader.OnLoopAsync(() => Task.FromResult(read().Places), request.Aborted);
         await request.Context.Response.BodyWriter.WriteAsync(known.ToJson(after), request.Aborted);
     }
 }

@@ -29,7 +29,7 @@ internal static class AddressesFeature
             var remoting = s.GetService<AgentRemoting>();
             return new OtherAgents(() => remoting?.IsCutOff == true, new RemotePlaces(remoting, s.GetRequiredService<NodeFold>()).AskAsync);
         })
-        .AddSingleton<ClusterPlaces>().AddFacts<ClusterPlaces>()
+        .AddSingleton<ClusterPlaces>()
         .AddSingleton<IAddressPlaces>(s => s.GetRequiredService<ClusterPlaces>())
         .AddSingleton(s =>
         {
@@ -44,8 +44,13 @@ internal static class AddressesFeature
             onNetworkChange(s, publisher.Wake);
             return publisher;
         })
-        .AddPart(s => s.Make<AddressKeeper>(s.GetRequiredService<NodeOptions>().NodeName))
-        .AddFacts<AddressKeeper>()
-        .AddSingleton<IMetricSource>(s => s.GetRequiredService<AddressKeeper>())
-        .AddSingleton<IAdminRoutes, AddressRoutes>();
+        .AddSingleton<IVirtualIpAnnouncer, Layer2Announcer>()
+        .AddPart(s => s.Make<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))
+        .AddFacts<VirtualIpSpeaker>()
+        .AddSingleton<IMetricSource>(s => s.GetRequiredService<VirtualIpSpeaker>())
+        .AddSingleton<IAdminRoutes>(s =>
+        {
+            var cluster = s.GetRequiredService<ClusterPlaces>();
+            return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Known));
+        });
 }

@@ -3,14 +3,12 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Addresses;
 
 /// <summary>The cluster's virtual IPs and their nodes, as this agent knows them from the store and from other agents.</summary>
 internal sealed class ClusterPlaces(
-    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressPlaces.State> places, OtherAgents others)
-    : IAddressPlaces, IFactSource
+    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressPlaces.State> places, OtherAgents others) : IAddressPlaces
 {
     private KnownPlaces? _told;
 
@@ -37,9 +35,6 @@ internal sealed class ClusterPlaces(
     public bool IsInterrupted => link.IsInterrupted(places.Id);
 
     public bool IsAlone => others.IsAlone();
-
-    public NodeFacts AddTo(NodeFacts facts) =>
-        facts with { Cluster = facts.Cluster! with { Addresses = Addresses, AddressPlaces = State, AddressPlacesSequenceNr = Known.SequenceNr } };
 
     public async Task<AddressPlaces.State?> AskAsync(AddressPlaces.Command? command, CancellationToken cancellationToken)
     {

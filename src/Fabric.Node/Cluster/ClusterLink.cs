@@ -197,15 +197,6 @@ public sealed record ClusterFacts(
     /// <summary>The virtual networks, in the order of their names.</summary>
     public ImmutableArray<VirtualNetworks.Network> Networks { get; init; } = [];
 
-    /// <summary>The addresses that belong to the cluster; null until they have been read.</summary>
-    public ClusterAddresses.State? Addresses { get; init; }
-
-    /// <summary>Which node answers for which of them; null until that has been read.</summary>
-    public AddressPlaces.State? AddressPlaces { get; init; }
-
-    /// <summary>The last event that <see cref="AddressPlaces"/> includes.</summary>
-    public long AddressPlacesSequenceNr { get; init; }
-
     public UpgradeFacts? Upgrade { get; init; }
 }
 

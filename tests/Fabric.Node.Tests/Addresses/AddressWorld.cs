@@ -67,10 +67,12 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
 
     /// <param name="nodes">Those of the cluster, which may answer for addresses.</param>
     /// <param name="kernelFault">What the kernel answers from the start.</param>
-    public static void Play(string nodes, Func<AddressWorld, Task> act, KernelException? kernelFault = null) => SimulatedLoop.Run(async time =>
+    /// <param name="others">Protocols beside ARP and NDP.</param>
+    public static void Play(string nodes, Func<AddressWorld, Task> act, KernelException? kernelFault = null,
+        params IVirtualIpAnnouncer[] others) => SimulatedLoop.Run(async time =>
     {
         var world = new AddressWorld(time) { KernelFault = kernelFault };
-        await world.StartAsync(nodes.Split(' '));
+        await world.StartAsync(nodes.Split(' '), others);
         await act(world);
         world._life.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => world._running);
@@ -158,7 +160,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelFault is { } fault ? throw fault : Task.FromResult(Held);
 
-    private async Task StartAsync(string[] nodes)
+    private async Task StartAsync(string[] nodes, IVirtualIpAnnouncer[] others)
     {
         var log = new AgentLog(NullLogger.Instance);
         var fold = await FoldAsync(nodes.Where(n => n != Self));
@@ -166,7 +168,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
             nodes.ToImmutableSortedDictionary(n => new NodeName(n), _ => (string?)null)));
         Hear();
         Watch = new AddressWatch(new NodeName(Self), this, this, () => HasSwitch, fold, time, log);
-        _running = new AddressKeeper(new NodeName(Self), this, this, Watch, time, log).RunAsync(_life.Token);
+        _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, time, log).RunAsync(_life.Token);
         // Everybody has answered once.
         Place("192.0.2.1", nodes[^1]);
         await PassAsync(1);

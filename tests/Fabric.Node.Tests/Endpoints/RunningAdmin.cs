@@ -24,7 +24,8 @@ public sealed class RunningAdmin : IAsyncDisposable, IAdminObserver
         _server = new AdminServer(
         [
             new StateRoutes(Reader, Journal), new JournalRoutes(Reader, Journal, null, time), new OperationRoutes(Loop, Reader, Node, null, time),
-            new AddressRoutes(Reader), new PolicyRoutes(Loop, Reader, new SampleTrials()), new ServiceRoutes(Reader, time),
+            new AddressRoutes(Reader, () => (SampleNode.Addresses, new(7, SampleNode.Places))),
+            new PolicyRoutes(Loop, Reader, new SampleTrials()), new ServiceRoutes(Reader, time),
         ], Reader, this);
     }
 

@@ -90,7 +90,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
             Member("node-b", 2, SecondState, "its lease ran out", 60),
         ], [new ClusterCidrUse(new ClusterCidr(Cidr.Parse("10.244.0.0/16"), 24), 256, 2, 1)], [], [])
         {
-            Networks = [Blue], Upgrade = Upgrade, Addresses = Addresses, AddressPlaces = Places, AddressPlacesSequenceNr = 7,
+            Networks = [Blue], Upgrade = Upgrade,
         });
 
     private static ImmutableArray<EntityStatus> Actors { get; } =

@@ -150,7 +150,7 @@ internal sealed class SimulatedNode : ICniExecutor
         foreach (var service in new ServiceCollection().AddAddresses((_, _) => { }).Where(s => s.ServiceType != typeof(IAgentPart)))
             services.Add(service);
         if (_machine.Spec.HoldsAddresses)
-            services.AddSingleton<IAgentPart>(s => s.GetRequiredService<AddressKeeper>());
+            services.AddSingleton<IAgentPart>(s => s.GetRequiredService<VirtualIpSpeaker>());
         services.AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync));
         _machine.Spec.Kubernetes?.Invoke(Process, services);
         return services;

@@ -1,10 +1,13 @@
+using System.Collections.Immutable;
+using Fabric.Cluster;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
+using Fabric.Node.Addresses;
 
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>What a node has its machine hold.</summary>
-public sealed class AddressKeeperTests
+public sealed class VirtualIpSpeakerTests
 {
     private const string Address = "192.0.2.1";
 
@@ -60,4 +63,44 @@ public sealed class AddressKeeperTests
         world.KernelFault = null;
         Assert.InRange((await world.UntilAsync(() => world.Held.IsEmpty)).TotalSeconds, 0, 1.1);
     });
+
+    [Fact]
+    public void Each_protocol_announces_its_own_selection_and_withdraws_it_when_the_node_cannot_forward()
+    {
+        var anycast = new Anycast();
+        AddressWorld.Play("a b c", async world =>
+        {
+            Assert.Equal([IpAddress.Parse(Address)], anycast.Announced);
+            Assert.Empty(world.Held);
+            world.HasSwitch = false;
+            await world.UntilAsync(() => anycast.Announced.Length == 0);
+        }, others: anycast);
+    }
+
+    [Fact]
+    public void A_protocol_that_fails_does_not_delay_another()
+    {
+        var anycast = new Anycast();
+        AddressWorld.Play("a b c", world =>
+        {
+            Assert.Equal([IpAddress.Parse(Address)], anycast.Announced);
+            return Task.CompletedTask;
+        }, new KernelException(RejectionCode.Kernel, "list addresses", "refused", isTransient: false), anycast);
+    }
+
+    /// <summary>Every node announces every address, as with ECMP.</summary>
+    private sealed class Anycast : IVirtualIpAnnouncer
+    {
+        public IpAddress[] Announced { get; private set; } = [];
+
+        public ImmutableArray<IpAddress> Select(AddressPlaces.State places, NodeName node) => [.. places.Places.Keys];
+
+        public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => Task.FromResult(Announced.ToImmutableArray());
+
+        public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressPlaces.State? places, CancellationToken cancellationToken)
+        {
+            Announced = [.. addresses];
+            return Task.CompletedTask;
+        }
+    }
 }

@@ -1,0 +1,19 @@
+using System.Collections.Immutable;
+using Fabric.Cluster;
+using Fabric.Datapath.Drivers;
+using Fabric.Messages;
+
+namespace Fabric.Node.Addresses;
+
+/// <summary>The one node to which an address is assigned answers ARP and NDP for it.</summary>
+/// <remarks>The kernel drops addresses that are not renewed. So a restart of the agent moves nothing, and a dead agent can't keep them.</remarks>
+internal sealed class Layer2Announcer(IFloatingAddresses kernel) : IVirtualIpAnnouncer
+{
+    public ImmutableArray<IpAddress> Select(AddressPlaces.State places, NodeName node) => places.At(node);
+
+    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => kernel.ReadAsync(cancellationToken);
+
+    public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressPlaces.State? places, CancellationToken cancellationToken) =>
+        places is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressPlaces.HeldAtMost, cancellationToken)
+        : kernel.HoldAsync([.. addresses.Select(a => new VirtualIp(a, places!.Places[a].Binding))], AddressPlaces.HeldAtMost, cancellationToken);
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Messages;
+
+namespace Fabric.Node.Addresses;
+
+/// <summary>Keeps one protocol's announcements equal to the addresses that it selects for this node. A node that can't forward withdraws all.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class VirtualIpReconciler(
+    NodeName self, IAddressPlaces places, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, AgentLog log)
+{
+    private static readonly TimeSpan RenewEvery = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    private readonly AsyncSignal _woken = new();
+
+    public ImmutableArray<IpAddress> Announced { get; private set; } = [];
+
+    public string? Fault { get; private set; }
+
+    /// <summary>Called when others may have changed the node's addresses.</summary>
+    public void Wake() => _woken.Set();
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        // An earlier agent may have left some. They stay if the cluster can't be asked, and this node may answer at all.
+        Announced = await ReadAsync(cancellationToken);
+        if (!Announced.IsEmpty && places.State is null)
+            await _woken.WaitAsync(RenewEvery, time, cancellationToken);
+        while (true)
+        {
+            var wanted = watch.Trouble is not null ? [] : places.State is { } state ? announcer.Select(state, self) : Announced;
+            if (wanted.IsEmpty && Announced.IsEmpty)
+                await _woken.WaitAsync(cancellationToken);
+            // Another node may have them by now, and its neighbours must not hear that they are here again.
+            else if (!wanted.IsEmpty && !watch.IsUpToDate)
+                await _woken.WaitAsync(RetryAfter, time, cancellationToken);
+            else
+                await _woken.WaitAsync(await AnnounceAsync(wanted, cancellationToken) ? RenewEvery : RetryAfter, time, cancellationToken);
+        }
+    }
+
+    private async Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                var held = await announcer.ReadAsync(cancellationToken);
+                Note(null);
+                return held;
+            }
+            // Whatever the reason, pods are attached without this.
+            catch (KernelException e)
+            {
+                Note(e);
+                await Task.Delay(RetryAfter, time, cancellationToken);
+            }
+        }
+    }
+
+    private async Task<bool> AnnounceAsync(ImmutableArray<IpAddress> wanted, CancellationToken cancellationToken)
+    {
+        var fault = (KernelException?)null;
+        try
+        {
+            await announcer.AnnounceAsync(wanted, places.State, cancellationToken);
+        }
+        catch (KernelException e)
+        {
+            fault = e;
+        }
+        foreach (var address in wanted.Except(Announced))
+            log.Info($"this node answers for {address} now: {places.State?.Places.GetValueOrDefault(address)?.Reason}");
+        // After a failure that passes, the machine may still have what was to go.
+        var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
+        foreach (var address in Announced.Except(wanted).Except(left))
+            log.Info($"this node does not answer for {address} any more: {watch.Trouble ?? places.State?.Places.GetValueOrDefault(address)?.Reason ?? "nobody has it"}");
+        Announced = [.. wanted, .. left];
+        Note(fault);
+        return fault is null;
+    }
+
+    private void Note(KernelException? fault)
+    {
+        if (fault is not null && fault.Message != Fault)
+            log.Warn(fault.Message);
+        Fault = fault?.Message;
+    }
+}

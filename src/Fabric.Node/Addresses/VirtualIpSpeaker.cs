@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Datapath;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Endpoints;
+
+namespace Fabric.Node.Addresses;
+
+/// <summary>Announces virtual IPs from this node by each registered protocol. A protocol that fails does not delay the others.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEnumerable<IVirtualIpAnnouncer> announcers, AddressWatch watch,
+    TimeProvider time, AgentLog log) : IAgentPart, IFactSource, IMetricSource
+{
+    private readonly ImmutableArray<VirtualIpReconciler> _reconcilers =
+        [.. announcers.Select(announcer => new VirtualIpReconciler(self, places, announcer, watch, time, log))];
+
+    // Metrics read it off the event loop.
+    private volatile AddressPlaces.State? _followed;
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        watch.Changed += Wake;
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await TaskGroup.RunAsync([watch.RunAsync(term.Token), FollowAsync(term.Token), .. _reconcilers.Select(r => r.RunAsync(term.Token))], term);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions([.. _reconcilers.Select(r => r.Fault)]);
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        metrics.Set("fabric_addresses_answered", "Virtual IPs that this node announces.", _reconcilers.SelectMany(r => r.Announced).Distinct().Count());
+        metrics.Set("fabric_addresses_unanswered", "Allocated virtual IPs that no node announces.",
+            _followed?.Places.Values.Count(p => p.Node is null) ?? 0);
+        return Task.CompletedTask;
+    }
+
+    private void Wake()
+    {
+        foreach (var reconciler in _reconcilers)
+            reconciler.Wake();
+    }
+
+    private async Task FollowAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var seen = places.Changes.Count;
+            if (!ReferenceEquals(places.State, _followed))
+                Wake();
+            _followed = places.State;
+            await places.Changes.WaitAsync(seen, cancellationToken);
+        }
+    }
+}
