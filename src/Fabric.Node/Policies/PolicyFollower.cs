@@ -154,7 +154,10 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
     public void Reconciled(long ordering)
     {
         while (_unconfirmed.TryPeek(out var change) && change.Ordering <= ordering)
-            Applied?.Invoke(_time.GetElapsedTime(_unconfirmed.Dequeue().Since));
+        {
+            _unconfirmed.Dequeue();
+            Applied?.Invoke(_time.GetElapsedTime(change.Since));
+        }
     }
 
     public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Conditions());
