@@ -96,6 +96,7 @@ public abstract class EgressAgentTests(EgressLab lab)
         foreach (var node in lab.Nodes)
             await node.CrashAndRestartAsync();
         await LeaveUnderAsync(Address4, Address6, near, far);
+        await FreezeHolderAsync(near, far);
         await DrainAsync(lab.First);
         await LabWait.UntilAsync(async () => await HolderAsync() == lab.Second.Lab.Name, "the other node has both addresses", Long);
         await LeaveUnderAsync(Address4, Address6, near, far);
@@ -106,11 +107,33 @@ public abstract class EgressAgentTests(EgressLab lab)
         await LabWait.UntilAsync(
             async () => await AskAsync(near, v6: false) is null && await AskAsync(far, v6: true) is null, "the pods are cut off from the outside", Long);
         Assert.Equal($"outside {lab.First.Lab.Address}", await AskAsync(other, v6: false));
-        Assert.Contains($"no node has {Address4} of EgressAddress billing", await TraceAsync(near), StringComparison.Ordinal);
+        // The last redirect has to expire first.
+        await LabWait.UntilAsync(async () => (await TraceAsync(near)).Contains($"no node has {Address4} of EgressAddress billing", StringComparison.Ordinal),
+            "the trace says that no node has the address", Long);
 
         await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "billing", null, default);
         await LeaveUnderAsync(lab.First.Lab.Address.ToString(), lab.First.Lab.AddressV6!.ToString(), near);
     });
+
+    /// <summary>The other node takes both addresses, and the pods of the frozen one follow them.</summary>
+    private async Task FreezeHolderAsync(params Pod[] pods)
+    {
+        var frozen = lab.Nodes.First(node => Holds(node, Address4));
+        var other = lab.Nodes.Single(node => node != frozen);
+        frozen.Agent!.Pause();
+        try
+        {
+            await LabWait.UntilAsync(() => Task.FromResult(Holds(other, Address4) && Holds(other, Address6)), "the other node has both addresses", Long);
+            await LabWait.UntilAsync(() => Task.FromResult(!Holds(frozen, Address4) && !Holds(frozen, Address6)), "the addresses have expired", Long);
+            await LeaveUnderAsync(Address4, Address6, pods);
+        }
+        finally
+        {
+            frozen.Agent.Resume();
+        }
+
+        static bool Holds(EndToEndNode node, string address) => node.Namespace.Ip("-o", "address").Contains($" {address}/", StringComparison.Ordinal);
+    }
 
     private static async Task LeaveUnderAsync(string v4, string v6, params Pod[] pods)
     {

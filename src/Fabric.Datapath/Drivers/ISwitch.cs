@@ -79,6 +79,9 @@ public interface ISwitch
     /// <summary>Deletes a group and the flows that lead to it, if they are there.</summary>
     Task DeleteGroupAsync(uint group, CancellationToken cancellationToken);
 
+    /// <summary>Injects a frame. Nothing tells whether it arrives.</summary>
+    Task SendPacketAsync(PacketOut packet, CancellationToken cancellationToken);
+
     /// <summary>Whether the datapath has meters; false before the first <see cref="ConnectAsync"/>.</summary>
     bool HasMeters { get; }
 

@@ -146,6 +146,9 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     public Task DeleteGroupAsync(uint group, CancellationToken cancellationToken) =>
         OpenFlowAsync($"delete group {group}", connection => connection.DeleteGroupAsync(group, cancellationToken));
 
+    public Task SendPacketAsync(PacketOut packet, CancellationToken cancellationToken) =>
+        OpenFlowAsync("send a packet", connection => connection.SendPacketAsync(packet, cancellationToken));
+
     public bool HasMeters { get; private set; }
 
     public async Task<ImmutableArray<Meter>> DumpMetersAsync(CancellationToken cancellationToken)

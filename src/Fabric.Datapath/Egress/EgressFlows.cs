@@ -38,9 +38,11 @@ public static class EgressFlows
             Add(PipelineTable.Forward, FlowPriority.Forward.NotOutside, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
                 [.. ToGateway(network, gateway, AfterForward)]);
         }
+        Add(PipelineTable.EgressRedirect, FlowPriority.Default, Match.Any);
         Add(PipelineTable.EgressAddress, FlowPriority.Default, Match.Any);
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
         {
+            flows.Add(EgressRedirects.Follow(network, cookie, v6));
             var known = OfPeer(Family(v6));
             Commit(known.CtState(CtStates.New | CtStates.Trk));
             // An earlier connection with these addresses and ports may have come another way, as in BridgeFlows.
@@ -71,6 +73,7 @@ public static class EgressFlows
         foreach (var (vtep, own) in PeerFlows.Inbound(network, peer))
         {
             var from = PeerFlows.Outer(Match.Any.From(network.TunnelPort), vtep, own);
+            yield return EgressRedirects.ForPeer(network, peer, from);
             yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.EgressAnswer, from.TunId(Vni.OfEgressAnswers.Value), [.. enter]);
             foreach (var block in peer.PodCidrs)
             {
@@ -87,7 +90,7 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
         ActionList leave = number is { } known
-            ? [FlowAction.Load(RegisterLayout.EgressNumber, known.Value), Goto(PipelineTable.EgressAddress)]
+            ? [FlowAction.Load(RegisterLayout.EgressNumber, known.Value), FlowAction.Resubmit((byte)PipelineTable.EgressRedirect), Goto(PipelineTable.EgressAddress)]
             : ActionList.Drop;
         return pod.Addresses.Select(address => Flow(new Cookie(FlowKind.Egress, causeSet), PipelineTable.Forward, FlowPriority.Forward.EgressOfPod,
             Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
@@ -110,7 +113,7 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         return peer is not null && PeerFlows.Ways(network, peer) is [var way, ..]
             ? Exit(Of(number, v6).OfSource(PacketSource.Pod), causeSet,
-                [.. PeerFlows.Through(network, way, FlowAction.SetField(OxmField.TunId, number.Key.Value))])
+                [.. PeerFlows.Through(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.Ends(network, way)])])
             : Exit(Of(number, v6), causeSet);
     }
 

@@ -58,6 +58,12 @@ internal sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSou
         return builder.ToImmutable();
     }
 
+    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    {
+        flows.RemoveAll(EgressRedirects.IsLearned);
+        return [];
+    }
+
     private void PlanWays(Plan.Builder plan, NodeState state, NodeName own)
     {
         var (bridge, network) = (state.Bridge.Configured!, _network!);

@@ -10,6 +10,7 @@ internal static class FlowPriority
     {
         internal const ushort TaggedFrame = 300;
         internal const ushort NodeIdentity = 110;
+        internal const ushort EgressRedirect = 107;
         internal const ushort EgressAnswer = 105;
         internal const ushort KnownSource = 100;
     }
@@ -150,6 +151,7 @@ internal static class FlowPriority
 
     internal static class EgressAddress
     {
+        internal const ushort Redirected = 200;
         internal const ushort Exit = 100;
     }
 

@@ -73,18 +73,17 @@ public static class PeerFlows
     ];
 
     // The peer knows a routed packet by its sender's network, and routes it itself.
-    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, uint key) => Through(
-        network, way, network.IsRouted ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key));
+    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, uint key) => Through(network,
+        [network.IsRouted ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. Ends(network, way)]);
 
     /// <summary>Sends a packet through the tunnel.</summary>
-    /// <param name="key">Sets the tunnel's key.</param>
-    internal static ActionList Through(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, FlowAction key) =>
+    /// <param name="tunnel">Sets the tunnel's key and ends.</param>
+    internal static ActionList Through(NetworkParameters network, ActionList tunnel) =>
     [
         FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),
         FlowAction.SetField(OxmField.EthDst, network.VirtualMac.Bits),
         .. Hop(network),
-        key,
-        .. Ends(network, way),
+        .. tunnel,
         FlowAction.Load(RegisterLayout.OutPort, network.TunnelPort.Value),
         Goto(AfterForward),
     ];

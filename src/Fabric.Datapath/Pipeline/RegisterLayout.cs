@@ -51,6 +51,9 @@ public static class RegisterLayout
     /// <summary>reg0[13]: a fragment that is not to a Service has been through <c>UserspaceFragmentFlows</c>.</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
 
+    /// <summary>reg0[14]: a learned flow has set the tunnel's ends to the node that holds the packet's egress IP.</summary>
+    public static Subfield Redirected { get; } = OxmField.Registers[0][14, 14];
+
     /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[1].All;
 

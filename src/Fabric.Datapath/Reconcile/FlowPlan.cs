@@ -239,7 +239,8 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources, IPeerTransport pe
         },
     };
 
-    private static NetworkParameters NetworkOf(BridgeEvent.BridgeConfigured bridge) => new()
+    /// <summary>The default network.</summary>
+    public static NetworkParameters NetworkOf(BridgeEvent.BridgeConfigured bridge) => new()
     {
         VirtualMac = VirtualMac.Value,
         Vni = bridge.Vni,

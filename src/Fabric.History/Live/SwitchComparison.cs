@@ -16,10 +16,13 @@ public static class SwitchComparison
     public static IEnumerable<Difference> Of(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
         state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state.Services, live), .. Ports(state, bridge, live.Rows)] : [];
 
+    /// <summary>Of Fabric's flows, only those that the bridge learns by itself expire.</summary>
+    private static bool IsLearned(Flow flow) => (flow.IdleTimeout > 0 || flow.HardTimeout > 0) && Cookie.TryRead(flow.Cookie, out _);
+
     private static IEnumerable<Difference> Flows(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live)
     {
         // A flow of the same table, priority and match with other actions is one difference, not two.
-        var foreign = live.Flows.Where(f => !state.Flows.Programmed.Contains(f.Key) && !ServiceGroups.IsLearned(f.Value))
+        var foreign = live.Flows.Where(f => !state.Flows.Programmed.Contains(f.Key) && !IsLearned(f.Value))
             .ToLookup(f => f.Value.Key, f => f.Value);
         var changed = new HashSet<FlowKey>();
         foreach (var id in state.Flows.Programmed.Where(id => !live.Flows.ContainsKey(id)))

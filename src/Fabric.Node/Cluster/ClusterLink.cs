@@ -73,6 +73,10 @@ public sealed class ClusterLink(
     /// <summary>The node that runs them, as last heard.</summary>
     public NodeName? Singleton => _members?.State?.Singleton?.Node;
 
+    /// <summary>The members whose agents are frozen, down or cut off, as last heard.</summary>
+    public IEnumerable<NodeName> AbsentMembers =>
+        (_members?.State?.Members.Values ?? []).Where(m => m.State is MemberState.Unreachable or MemberState.Down).Select(m => m.Node);
+
     /// <summary>The cluster as this node knows it. Call it on the event loop; it never asks the store.</summary>
     public ClusterFacts Read() => new(
         node.Options.ClusterStore.ToString(),

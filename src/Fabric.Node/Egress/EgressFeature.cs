@@ -24,6 +24,7 @@ internal static class EgressFeature
         .AddClusterStream(Egresses.Stream)
         .AddSingleton<Func<SingletonTerm, IAddressClaimSource>>(s => term =>
             new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<AgentLog>().Warn))
+        .AddPart(s => s.Make<EgressRedirector>(s.GetRequiredService<NodeOptions>().NodeName, s.Make<ClusterEgress>()))
         .AddPart(CreateFollower);
 
     private static EgressFollower CreateFollower(IServiceProvider s)

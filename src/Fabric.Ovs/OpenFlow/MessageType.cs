@@ -12,6 +12,7 @@ internal enum MessageType : byte
     FeaturesReply = 6,
     SetConfig = 9,
     PacketIn = 10,
+    PacketOut = 13,
     FlowMod = 14,
     GroupMod = 15,
     MultipartRequest = 18,

@@ -36,6 +36,20 @@ internal static class MessageWriter
         End(w, start);
     }
 
+    internal static void PacketOut(WireWriter w, PacketOut packet, uint xid)
+    {
+        var start = Begin(w, MessageType.PacketOut, xid);
+        w.U32(NoBuffer);
+        var length = w.Length;
+        w.Zero(4);
+        Match(w, OpenFlow.Match.Any.InPort(OfPort.Controller));
+        var actions = w.Length;
+        foreach (var action in packet.Actions) action.WriteTo(w);
+        w.SetU16(length, w.Length - actions);
+        w.Bytes(packet.Frame.Span);
+        End(w, start);
+    }
+
     internal static void EchoReply(WireWriter w, uint xid, ReadOnlySpan<byte> payload)
     {
         var start = Begin(w, MessageType.EchoReply, xid);

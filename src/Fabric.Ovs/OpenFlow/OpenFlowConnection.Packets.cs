@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Packets that flows send to the controller, and what flows see of fragments.</summary>
+/// <summary>Packets between switch and controller, and what flows see of fragments.</summary>
 public sealed partial class OpenFlowConnection
 {
     private volatile Action<PacketIn>? _packetReceived;
@@ -20,6 +20,13 @@ public sealed partial class OpenFlowConnection
         ArgumentNullException.ThrowIfNull(received);
         _packetReceived = received;
         return ConfigureAsync("receive packets", cancellationToken);
+    }
+
+    /// <summary>Completes when Open vSwitch has applied the packet's actions.</summary>
+    public Task SendPacketAsync(PacketOut packet, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(packet);
+        return WithBarrierAsync("send a packet", (w, xid) => MessageWriter.PacketOut(w, packet, xid), cancellationToken);
     }
 
     /// <summary>Holds for the whole bridge, until ovs-vswitchd restarts or another connection sets it, also by <see cref="ReceivePacketsAsync"/>.</summary>

@@ -1,9 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Fabric.Datapath.Egress;
+using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
+using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -42,6 +45,28 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
             Assert.Equal(expected, await AskOutsideAsync(lab.Pod1A, v6));
             Assert.Equal(expected, await AskOutsideAsync(lab.Pod2A, v6));
         }
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_whose_flows_are_outdated_follows_a_redirect(bool v6)
+    {
+        NeedsLab();
+        await _egresses.SetAsync(lab.Node2, lab.Pod1A);
+        await lab.Node1.ChangeAsync([], [EgressFlows.Here(lab.Node1.Parameters, Egresses.Number, v6, 21)]);
+        await using var holder = await lab.Node2.ConnectAsync();
+
+        await LabWait.UntilAsync(async () =>
+        {
+            await holder.SendPacketAsync(EgressRedirects.To(lab.Node2.Parameters, lab.Node1.AsPeer, Egresses.Number, v6)!);
+            return await AskOutsideAsync(lab.Pod1A, v6) == $"outside {Fixed(v6)}";
+        }, "the pod leaves by the other node", TimeSpan.FromSeconds(60));
+
+        await using var stale = await lab.Node1.ConnectAsync();
+        var learned = await stale.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect });
+        Assert.Contains(learned, EgressRedirects.IsLearned);
+        await lab.Node1.ChangeAsync(learned.Where(EgressRedirects.IsLearned), []);
     }
 
     [SkippableTheory]

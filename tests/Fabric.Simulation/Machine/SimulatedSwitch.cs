@@ -169,6 +169,13 @@ internal sealed class SimulatedSwitch : ISwitch
         RequireSession("delete group");
     }
 
+    /// <summary>The frame is lost, as it may be between real switches.</summary>
+    public async Task SendPacketAsync(PacketOut packet, CancellationToken cancellationToken)
+    {
+        await StepAsync("send a packet", cancellationToken);
+        RequireSession("send a packet");
+    }
+
     public bool HasMeters => true;
 
     public async Task<ImmutableArray<Meter>> DumpMetersAsync(CancellationToken cancellationToken)

@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Datapath.Egress;
+
+/// <summary>Lets pods follow a moved egress IP while their node's agent is frozen or down, and so can't change the flows.</summary>
+/// <remarks>
+/// The node that holds the IP sends a redirect through the tunnel, and the bridge learns a flow from it that takes precedence until it expires. A redirect is
+/// not IP, so no pod can send one.
+/// </remarks>
+public static class EgressRedirects
+{
+    /// <summary>How often a redirect must be repeated. Two in a row may be lost.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
+
+    private const ushort LifetimeSeconds = 10;
+
+    /// <summary>IEEE 802's first EtherType for local use.</summary>
+    private const ushort EtherType = 0x88b5;
+
+    private const int FrameBytes = 60;
+
+    /// <summary>Tells a peer that this node holds an object's IP of one family; null if it has no tunnel to the peer.</summary>
+    /// <remarks>The source MAC ends with the object's number, and the destination MAC with the family's EtherType.</remarks>
+    public static PacketOut? To(NetworkParameters network, Peer peer, EgressNumber number, bool v6)
+    {
+        ArgumentNullException.ThrowIfNull(network);
+        if (PeerFlows.Ways(network, peer) is not [var way, ..])
+            return null;
+        var frame = new byte[FrameBytes];
+        BinaryPrimitives.WriteUInt64BigEndian(frame, (VirtualMac.Value.Bits & ~0xffffUL | (v6 ? 0x86ddUL : 0x0800UL)) << 16);
+        BinaryPrimitives.WriteUInt64BigEndian(frame.AsSpan(6), VirtualMac.OfEgress(number).Bits << 16 | EtherType);
+        return new PacketOut(frame,
+        [
+            FlowAction.SetField(OxmField.TunId, Vni.OfEgressAnswers.Value), .. PeerFlows.Ends(network, way),
+            FlowAction.Output(new Fabric.Ovs.OpenFlow.OfPort(network.TunnelPort.Value)),
+        ]);
+    }
+
+    /// <summary>Learns from a peer's redirects.</summary>
+    /// <param name="from">The peer's packets in the tunnel.</param>
+    internal static Flow ForPeer(NetworkParameters network, Peer peer, Match from)
+    {
+        var learn = new LearnAction((byte)PipelineTable.EgressRedirect,
+        [
+            LearnedPart.Match(OxmField.EthType, OxmField.EthDst[0, 15]), LearnedPart.Match(RegisterLayout.EgressNumber, OxmField.EthSrc[0, 11]),
+            LearnedPart.Load(RegisterLayout.Redirected, 1),
+            .. PeerFlows.Ends(network, PeerFlows.Ways(network, peer)[0]).Cast<SetFieldAction>().Select(end => LearnedPart.Load(end.Field, end.Value)),
+        ])
+        {
+            Cookie = new Cookie(FlowKind.Egress, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
+        };
+        return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, FlowPriority.Classifier.EgressRedirect,
+            from.TunId(Vni.OfEgressAnswers.Value).EthType(EtherType), learn);
+    }
+
+    /// <summary>Sends a packet to the tunnel end that a learned flow has set.</summary>
+    internal static Flow Follow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
+        cookie, PipelineTable.EgressAddress, FlowPriority.EgressAddress.Redirected, Family(v6).Reg(RegisterLayout.Redirected, 1),
+        [
+            .. PeerFlows.Through(network,
+                [FlowAction.SetField(OxmField.TunId, Vni.OfEgressAnswers.Value), FlowAction.Move(RegisterLayout.EgressNumber, OxmField.TunId[0, 11])]),
+        ]);
+
+    internal static bool IsLearned(Flow flow) => flow is { Table: (byte)PipelineTable.EgressRedirect, HardTimeout: > 0 } && Cookie.TryRead(flow.Cookie, out _);
+}

@@ -1,0 +1,56 @@
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Egress;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Cluster;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Node.Egress;
+
+/// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are absent.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeFold fold, ISwitch ovs, TimeProvider time) : IAgentPart
+{
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            var seen = cluster.Changes.Count;
+            var held = (cluster.Read()?.All ?? []).SelectMany(o => o.Way.Exits.Where(e => e.Node == self).Select(e => (o.Way.Number, e.Address.IsV6))).ToList();
+            var absent = link.AbsentMembers.ToList();
+            if (held.Count == 0 || absent.Count == 0)
+            {
+                await cluster.Changes.WaitAsync(seen, cancellationToken);
+                continue;
+            }
+            await SendAsync(Redirects(fold.State, held, absent), cancellationToken);
+            await Task.Delay(EgressRedirects.Interval, time, cancellationToken);
+        }
+    }
+
+    private static IEnumerable<PacketOut> Redirects(NodeState state, List<(EgressNumber Number, bool IsV6)> held, List<NodeName> nodes)
+    {
+        if (state.Bridge.Configured is not { } bridge)
+            return [];
+        var network = FlowPlan.NetworkOf(bridge);
+        return nodes.Select(state.Tunnels.GetValueOrDefault).OfType<TunnelEvent.TunnelOpened>().Where(tunnel => tunnel.Key is null)
+            .Select(tunnel => new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs })
+            .SelectMany(peer => held.Select(ip => EgressRedirects.To(network, peer, ip.Number, ip.IsV6))).OfType<PacketOut>();
+    }
+
+    private async Task SendAsync(IEnumerable<PacketOut> redirects, CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (var redirect in redirects)
+                await ovs.SendPacketAsync(redirect, cancellationToken);
+        }
+        catch (SwitchException)
+        {
+            // The reconciler reports a lost session, and the next round sends again.
+        }
+    }
+}
