@@ -16,7 +16,19 @@ public sealed partial class CodeTests
         {
             var lines = file.Text.AsSpan().Count('\n');
             if (lines > MaxLines)
-                _findings.Add(file, MaxLines, $"{lines} lines, {MaxLines} allowed: split by phase, or name the missing concept");
+                _findings.Add(file, MaxLines, $"{lines} lines, {MaxLines} allowed: extract the missing concept");
+        }
+        _findings.AssertNone();
+    }
+
+    [Fact]
+    public void Types_of_the_product_are_short_across_their_partial_files()
+    {
+        foreach (var parts in TypeDeclaration.InProduct.GroupBy(type => (type.Namespace, type.Name)))
+        {
+            var (first, lines) = (parts.First(), parts.Sum(part => part.Lines));
+            if (lines > MaxLines)
+                _findings.Add(first.File, first.File.LineOf(first.Index), $"{first.Name} has {lines} lines, {MaxLines} allowed: extract the missing concept");
         }
         _findings.AssertNone();
     }
