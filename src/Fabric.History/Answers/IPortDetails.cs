@@ -9,6 +9,9 @@ internal interface IPortDetails
 {
     PortEntry AddTo(PortEntry entry, PortState port, NodeState state);
 
+    /// <summary>The network of one of its ports, for <c>diff</c>; null for any other port.</summary>
+    string? NetworkOf(PortState port) => null;
+
     /// <summary>How its ports in Open vSwitch's database differ from the state.</summary>
     IEnumerable<Difference> Compare(NodeState state, OpenVSwitchView rows) => [];
 }

@@ -23,7 +23,7 @@ internal static class StateItems
         ], new ToldBy(Port.Id(p.Key)), p.Value.Request?.Pod));
 
     private static string NetworkOf(PortState port) =>
-        port.Request?.UserBridge is { } user ? $"bridge {user.Bridge}, {user.Vlans}" : $"{port.Request?.Virtual?.Network}";
+        HistoryFeatures.Of<IPortDetails>().Select(f => f.NetworkOf(port)).OfType<string>().FirstOrDefault() ?? $"{port.Request?.Virtual?.Network}";
 
     private static IEnumerable<StateItem> Addresses(NodeState state) =>
         from pool in state.Pools

@@ -11,6 +11,8 @@ internal sealed class OvsCniHistory : IPortDetails
         ? entry with { VirtualNetwork = null, UserBridge = new UserBridgeEntry(user.Bridge, user.Vlans, port.Ready?.UserOfPort) }
         : entry;
 
+    public string? NetworkOf(PortState port) => port.Request?.UserBridge is { } user ? $"bridge {user.Bridge}, {user.Vlans}" : null;
+
     /// <param name="rows">The agent's own Open vSwitch. Ports of other databases are not compared.</param>
     public IEnumerable<Difference> Compare(NodeState state, OpenVSwitchView rows) => state.Ports.Values
         .Where(p => p is { Stage: PortStage.Ready, Request.UserBridge.Database: "" }).SelectMany(p => Of(p.Request!, p.Request!.UserBridge!, rows));
