@@ -90,7 +90,8 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
         ActionList leave = number is { } known
-            ? [FlowAction.Load(RegisterLayout.EgressNumber, known.Value), FlowAction.Resubmit((byte)PipelineTable.EgressRedirect), Goto(PipelineTable.EgressAddress)]
+            ? [FlowAction.Load(RegisterLayout.EgressNumber, known.Value), FlowAction.Resubmit((byte)PipelineTable.EgressRedirect),
+                Goto(PipelineTable.EgressAddress)]
             : ActionList.Drop;
         return pod.Addresses.Select(address => Flow(new Cookie(FlowKind.Egress, causeSet), PipelineTable.Forward, FlowPriority.Forward.EgressOfPod,
             Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
