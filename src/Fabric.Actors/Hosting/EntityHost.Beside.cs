@@ -16,9 +16,10 @@ public sealed partial class EntityHost
 
     /// <summary>Starts a host for entities of another journal in this one's actor system. It ends with this one at the latest.</summary>
     /// <param name="place">The name of their supervisor. No other living host may have it.</param>
-    public EntityHost StartBeside(string place, HostOptions options, EventCatalog catalog, IHostObserver observer)
+    /// <param name="options">Null: the same writer and limits as this host.</param>
+    public EntityHost StartBeside(string place, EventCatalog catalog, HostOptions? options = null)
     {
-        var host = new EntityHost(_first, place, options, catalog, Clock, Time, observer);
+        var host = new EntityHost(_first, place, options ?? Options, catalog, Clock, Time, new BesideObserver(Observer));
         _first._beside.Add(host);
         return host;
     }

@@ -48,7 +48,7 @@ public sealed class ClusterEntities : IAsyncDisposable
             SnapshotEvery = rules.SnapshotEvery,
             MostUnknowns = MostUnknowns,
         };
-        _host = beside.StartBeside(place, options, rules.Catalog, new StreamReports(beside.Observer));
+        _host = beside.StartBeside(place, rules.Catalog, options);
         // The singletons' holder is told when others have written.
         _readsFirst = place != Singletons;
         Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _readsFirst, new Membership().Initial);
@@ -104,37 +104,4 @@ public sealed class ClusterEntities : IAsyncDisposable
             EventLevel = eventLevel,
             Reached = (id, state, sequenceNr) => find(id).Reached(state, sequenceNr),
         });
-
-    /// <summary>Passes on what the answers to commands do not tell.</summary>
-    /// <remarks>Trouble with the store is no trouble with the node's own journal, and other machines' clocks are not this agent's to judge.</remarks>
-    private sealed class StreamReports(IHostObserver agent) : IHostObserver
-    {
-        public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => agent.EntityFailed(id, failure, restarts);
-
-        public void MailboxDeep(PersistenceId id, int depth) => agent.MailboxDeep(id, depth);
-
-        public void AppendUnknown(PersistenceId id, string reason)
-        {
-        }
-
-        public void SnapshotFailed(PersistenceId id, string reason) => agent.SnapshotFailed(id, reason);
-
-        public void ManifestUnknown(PersistenceId id, string manifest, long sequenceNr)
-        {
-        }
-
-        public void GapOpened(PersistenceId id, string reason)
-        {
-        }
-
-        public void GapClosed(PersistenceId id, DateTimeOffset from, DateTimeOffset to)
-        {
-        }
-
-        public void ClockStepped(TimeSpan by) => agent.ClockStepped(by);
-
-        public void ClockAhead(PersistenceId id, TimeSpan by)
-        {
-        }
-    }
 }

@@ -223,4 +223,5 @@ public static class ServiceStateSlice
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServiceState))]
+[JsonSerializable(typeof(ServiceRecorder.State))]
 internal sealed partial class ServiceStateJson : JsonSerializerContext;

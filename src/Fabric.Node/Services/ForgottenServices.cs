@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
@@ -7,13 +8,14 @@ using Fabric.Node.Options;
 namespace Fabric.Node.Services;
 
 /// <summary>In place of <see cref="ServiceFollower"/> where no Services are served: says so in the journal that an earlier agent has left.</summary>
-internal sealed class ForgottenServices(StateDirectory directory, NodeOptions options, NodeFold fold, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class ForgottenServices(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time, AgentLog log)
+    : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         if (File.Exists(directory.ServicesPath))
         {
-            await using var journal = await ServiceJournal.OpenAsync(directory, options, fold.Clock, time, log, cancellationToken);
+            await using var journal = await ServiceJournal.OpenAsync(directory, options, host, fold.Clock, time, log, cancellationToken);
             if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)
                 log.Warn($"the journal of Services does not say that they are off: {fault}");
         }

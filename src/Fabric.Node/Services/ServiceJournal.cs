@@ -19,21 +19,26 @@ internal sealed class ServiceJournal : IAsyncDisposable
     /// <summary>A snapshot follows when the events since the last one are as large as that, but at least this many bytes.</summary>
     private const int LeastBetweenSnapshots = 1 << 20;
 
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ServiceRecorder _recorder = new();
     private readonly INodeJournal _journal;
     private readonly PersistenceId _stream;
+    private readonly EntityHost _host;
     private readonly HlcClock _clock;
-    private readonly long _incarnation;
     private readonly Retention _retention;
-    private StreamHead _head;
+    private ServicesChanged? _unconfirmed;
+    private long _sequenceNr;
     private long _ordering;
-    private long _counter;
     private long _bytesSince;
     private long _snapshotBytes;
 
-    private ServiceJournal(INodeJournal journal, StreamHead head, PastServices past, HlcClock clock, long incarnation, Retention retention)
+    private ServiceJournal(INodeJournal journal, StreamHead head, PastServices past, EntityHost beside, HlcClock clock, Retention retention)
     {
-        (_journal, _stream, _clock, _incarnation, _retention) = (journal, head.Stream, clock, incarnation, retention);
-        (_head, _ordering, State) = (head, past.Ordering, past.State);
+        (_journal, _stream, _clock, _retention) = (journal, head.Stream, clock, retention);
+        (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
+        _host = beside.StartBeside(ServiceEvents.StreamKind, ServiceEvents.Catalog);
+        _host.Register(_recorder, journal);
     }
 
     public INodeJournal Events => _journal;
@@ -44,18 +49,19 @@ internal sealed class ServiceJournal : IAsyncDisposable
     /// <summary>Opens the file. A damaged one is kept beside, and a new one is begun.</summary>
     /// <exception cref="AgentException">It can't be opened, or only by a newer version.</exception>
     public static async Task<ServiceJournal> OpenAsync(
-        StateDirectory directory, NodeOptions options, HlcClock clock, TimeProvider time, AgentLog log, CancellationToken cancellationToken)
+        StateDirectory directory, NodeOptions options, EntityHost host, HlcClock clock, TimeProvider time, AgentLog log,
+        CancellationToken cancellationToken)
     {
         var path = directory.ServicesPath;
         try
         {
-            return await ReadAsync(SqliteNodeJournal.OpenOrWait(path, () => { }), options, directory.Incarnation, clock, cancellationToken);
+            return await ReadAsync(SqliteNodeJournal.OpenOrWait(path, () => { }), options, host, clock, cancellationToken);
         }
         catch (JournalException e) when (!e.IsTransient && !e.IsNewerFormat && !e.IsOfDisk)
         {
             var keptAs = JournalFile.SetAside(path, time);
             log.Warn($"the journal of Services is damaged, and a new one is begun; the damaged one is kept as {keptAs}: {e.Message}");
-            return await ReadAsync(SqliteNodeJournal.Open(path), options, directory.Incarnation, clock, cancellationToken);
+            return await ReadAsync(SqliteNodeJournal.Open(path), options, host, clock, cancellationToken);
         }
         catch (JournalException e)
         {
@@ -64,11 +70,12 @@ internal sealed class ServiceJournal : IAsyncDisposable
     }
 
     /// <param name="journal">Is disposed of with this.</param>
+    /// <param name="host">The node's entities, beside which <see cref="ServiceRecorder"/> runs.</param>
     /// <param name="clock">The node's: with one clock, the two journals tell one history.</param>
     /// <exception cref="AgentException">It holds an event that only a newer version knows.</exception>
     /// <exception cref="JournalException">It is damaged.</exception>
     public static async Task<ServiceJournal> ReadAsync(
-        INodeJournal journal, NodeOptions options, long incarnation, HlcClock clock, CancellationToken cancellationToken)
+        INodeJournal journal, NodeOptions options, EntityHost host, HlcClock clock, CancellationToken cancellationToken)
     {
         try
         {
@@ -77,7 +84,7 @@ internal sealed class ServiceJournal : IAsyncDisposable
             var retention = options.JournalRetention;
             return past.StoppedAt is { } stop
                 ? throw new AgentException($"{stop}; install the version that wrote it, or delete {ServiceHistory.FileName}")
-                : new ServiceJournal(journal, head, past, clock, incarnation, retention with { SizeBytes = retention.SizeBytes / 10 });
+                : new ServiceJournal(journal, head, past, host, clock, retention with { SizeBytes = retention.SizeBytes / 10 });
         }
         catch
         {
@@ -93,6 +100,8 @@ internal sealed class ServiceJournal : IAsyncDisposable
     {
         try
         {
+            if (_unconfirmed is not null && await AppendAsync(null) is { } still)
+                return still;
             foreach (var change in state.EventsSince(State, because))
             {
                 if (await AppendAsync(change) is { } fault)
@@ -108,31 +117,25 @@ internal sealed class ServiceJournal : IAsyncDisposable
         }
     }
 
-    public ValueTask DisposeAsync() => _journal.DisposeAsync();
-
-    private async Task<string?> AppendAsync(ServicesChanged change)
+    public ValueTask DisposeAsync()
     {
-        var reading = _clock.Next();
-        var envelope = new EventEnvelope
+        _host.Dispose();
+        return _journal.DisposeAsync();
+    }
+
+    /// <param name="change">Null only finds out whether the last change, whose outcome is unknown, is in the journal.</param>
+    private async Task<string?> AppendAsync(ServicesChanged? change)
+    {
+        _unconfirmed = change ?? _unconfirmed;
+        var answer = await _host.AskAsync(_stream, new ServiceRecorder.Record(change), new AskContext(CorrelationId.None, WriteTimeout));
+        if (answer is not AskResult.Replied)
+            return answer is AskResult.Unavailable unavailable ? unavailable.Reason : $"{answer}";
+        if (change is not null || (await _journal.ReadHeadAsync(_stream, CancellationToken.None)).LastSequenceNr > _sequenceNr)
         {
-            Stream = _stream,
-            SequenceNr = _head.LastSequenceNr + 1,
-            CommitId = new CommitId(_stream.Key, _incarnation, ++_counter),
-            Hlc = reading.Hlc,
-            WallTime = reading.Wall,
-            Manifest = ServiceEvents.Catalog.ManifestOf(change),
-            Correlation = CorrelationId.None,
-            Crc32C = 0,
-            Payload = ServiceEvents.Catalog.Encode(change),
-        }.Sealed();
-        var outcome = await _journal.AppendAsync(
-            new Append(_stream, _head.LastSequenceNr, [envelope], Durability.Process, []), CancellationToken.None);
-        var head = outcome is AppendOutcome.Appended appended ? appended.Head : await _journal.ReadHeadAsync(_stream, CancellationToken.None);
-        if (head.LastCommitId != envelope.CommitId)
-            return outcome is AppendOutcome.Unknown unknown ? unknown.Reason : "somebody else writes it";
-        (_head, _ordering) = (head, _journal.LastOrdering);
-        _bytesSince += envelope.Payload.Length;
-        State = State.Apply(head.LastSequenceNr, change);
+            (_ordering, State) = (_journal.LastOrdering, State.Apply(++_sequenceNr, _unconfirmed!));
+            _bytesSince += ServiceEvents.Catalog.Encode(_unconfirmed!).Length;
+        }
+        _unconfirmed = null;
         return null;
     }
 
@@ -150,7 +153,7 @@ internal sealed class ServiceJournal : IAsyncDisposable
         await _journal.SaveSnapshotAsync(
             new Snapshot(ServiceStateSnapshot.Id, _ordering, ServiceStateSnapshot.Manifest, reading.Hlc, payload.WrittenMemory), cancellationToken);
         // Compaction drops only events that a snapshot of their own stream covers. The fold's has all that is in them.
-        await _journal.SaveSnapshotAsync(new Snapshot(_stream, _head.LastSequenceNr, "left-out/1", reading.Hlc, "{}"u8.ToArray()), cancellationToken);
+        await _journal.SaveSnapshotAsync(new Snapshot(_stream, _sequenceNr, _recorder.StateManifest, reading.Hlc, "{}"u8.ToArray()), cancellationToken);
         (_bytesSince, _snapshotBytes) = (0, payload.WrittenCount);
         await _journal.CompactAsync(_retention, _ordering, null, reading.Wall, cancellationToken);
     }

@@ -1,4 +1,5 @@
 using System.Net;
+using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
@@ -19,7 +20,8 @@ internal static class ServicesFeature
         {
             var (cluster, clock) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<NodeFold>().Clock);
             Func<CancellationToken, Task<ServiceJournal>> open = cancellationToken => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
-                s.GetRequiredService<NodeOptions>(), clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), cancellationToken);
+                s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), clock, s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<AgentLog>(), cancellationToken);
             return s.Make<ServiceFollower>(open, (Func<bool>)(() => cluster.IsSingleton));
         })
         .AddSingleton<IAdminRoutes>(s =>

@@ -13,10 +13,11 @@ namespace Fabric.Node.Tests;
 public sealed class ServiceEventsTests
 {
     [Fact]
-    public async Task The_agent_tells_the_events_of_its_journal_of_Services()
+    public Task The_agent_tells_the_events_of_its_journal_of_Services() =>
+        ServiceNode.WithJournalAsync(new MemoryJournal(), ServiceNode.Options, TimeProvider.System, AskForEventsAsync);
+
+    private static async Task AskForEventsAsync(ServiceJournal journal)
     {
-        var clock = new HlcClock(TimeProvider.System, default);
-        await using var journal = await ServiceJournal.ReadAsync(new MemoryJournal(), ServiceNode.Options, 1, clock, default);
         Assert.Null(await journal.WriteAsync(ServiceState.Empty.With(ServiceScope.Pods, areRead: true), "--services is pods", default));
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         await using var server = new AdminServer([new ServiceRoutes(admin.Reader, TimeProvider.System, null, () => journal.Events)], admin.Reader, admin);

@@ -66,8 +66,7 @@ public sealed class KnownApiServersTests : IDisposable
         var frontend = new ServiceFrontend(1, "default", "kubernetes", "https", PolicyPort.Tcp, 443, [ServiceAddress.Parse("10.96.0.1")], 0, [.. servers]);
         var state = ServiceState.Empty.With(
             [frontend, frontend with { Id = 2, Namespace = "shop", Endpoints = [ServiceEndpoint.Parse("192.0.2.99:6443")] }], []);
-        await using var journal = await ServiceJournal.ReadAsync(SqliteNodeJournal.Open(Path.Combine(_folder.FullName, ServiceHistory.FileName)),
-            ServiceNode.Options, 1, new HlcClock(_time, default), default);
-        Assert.Null(await journal.WriteAsync(state, "a test", default));
+        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(Path.Combine(_folder.FullName, ServiceHistory.FileName)), ServiceNode.Options, _time,
+            async journal => Assert.Null(await journal.WriteAsync(state, "a test", default)));
     }
 }

@@ -1,4 +1,5 @@
 using Fabric.Contracts;
+using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Services;
@@ -57,6 +58,24 @@ public sealed class ServiceFollowerTests
     {
         await node.SettleAsync();
         Assert.True(node.State.AreRead);
+    });
+
+    [Fact]
+    public void The_journal_ends_with_what_is_served_whatever_becomes_of_appends() => ServiceNode.Run(async node =>
+    {
+        await node.SettleAsync();
+        // Longer than the writer waits for an answer, so that appends take effect after it has given up.
+        node.Disk.Faults = new JournalFaults { Delay = 0.3, LongestDelay = TimeSpan.FromSeconds(20), LostAppend = 0.3 };
+        for (var change = 0; change < 100; change++)
+        {
+            node.Put($"s{change % 3}", $"10.96.0.{change % 3}", $"{{addresses: [10.244.1.{change}]}}");
+            await node.PassAsync(TimeSpan.FromSeconds(2));
+        }
+        node.Disk.Faults = JournalFaults.None;
+        await node.PassAsync(TimeSpan.FromMinutes(1));
+
+        var journalled = (await node.JournalledAsync()).Aggregate(ServiceState.Empty, (state, e) => state.Apply(state.SequenceNr + 1, e));
+        Assert.Empty(node.State.ChangesSince(journalled));
     });
 
     [Fact]

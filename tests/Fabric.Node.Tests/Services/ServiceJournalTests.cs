@@ -18,11 +18,10 @@ public sealed class ServiceJournalTests : IDisposable
         var time = new PassingTime();
         var options = ServiceNode.Options with { JournalRetention = new Retention(TimeSpan.FromDays(7), 20 << 20) };
         var path = Path.Combine(_directory, ServiceHistory.FileName);
-        var clock = new HlcClock(time, default);
         var state = ServiceState.Empty.With(
             [.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, 0))], []).With(ServiceScope.Pods, areRead: true);
         var moments = new Queue<(DateTimeOffset At, ServiceState State)>();
-        await using (var journal = await ServiceJournal.ReadAsync(SqliteNodeJournal.Open(path), options, 1, clock, default))
+        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), options, time, async journal =>
         {
             for (var step = 1; step <= 250; step++)
             {
@@ -33,7 +32,15 @@ public sealed class ServiceJournalTests : IDisposable
                 if (moments.Count > 20)
                     moments.Dequeue();
             }
-        }
+        });
+        // The next agent's recorder recovers from the snapshot that compaction has left, and continues the stream.
+        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(path), options, time, async journal =>
+        {
+            var last = journal.State.SequenceNr;
+            time.Passed += TimeSpan.FromSeconds(1);
+            Assert.Null(await journal.WriteAsync(state.With([], [1]), "a Service was deleted", default));
+            Assert.Equal((last + 1, null), (journal.State.SequenceNr, journal.State.Find(1)));
+        });
         // One snapshot and what came after it may be on top.
         Assert.InRange(new FileInfo(path).Length, 1 << 20, 4 << 20);
         foreach (var (at, then) in moments)

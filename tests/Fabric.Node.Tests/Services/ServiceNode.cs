@@ -16,6 +16,7 @@ internal sealed class ServiceNode
 {
     private readonly SimulatedTime _time;
     private readonly MemoryJournal _journal = new();
+    private EntityHost? _host;
     private CancellationTokenSource? _ending;
     private Task? _running;
     private long _incarnation;
@@ -53,12 +54,29 @@ internal sealed class ServiceNode
         await node.StopAsync();
     });
 
+    /// <summary>Opens a journal of Services on an event loop of its own, and closes it after the work.</summary>
+    public static async Task WithJournalAsync(INodeJournal file, NodeOptions options, TimeProvider time, Func<ServiceJournal, Task> work)
+    {
+        await using var loop = new EventLoop("test", static e => Assert.Fail(e.ToString()));
+        await loop.RunAsync(async () =>
+        {
+            var clock = new HlcClock(time, default);
+            using var host = HostOf(1, clock, time);
+            await using var journal = await ServiceJournal.ReadAsync(file, options, host, clock, default);
+            await work(journal);
+        });
+    }
+
+    private static EntityHost HostOf(long incarnation, HlcClock clock, TimeProvider time) =>
+        new(new HostOptions { Writer = Options.NodeName.Value, Incarnation = incarnation }, NodeEvents.Catalog, clock, time, new RecordingObserver());
+
     public async Task StartAsync()
     {
         Fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
         var own = new OwnNode(Api.Api, Options.NodeName, _time, Api.Log);
+        _host = HostOf(++_incarnation, Fold.Clock, _time);
         Follower = new ServiceFollower(Api.Api, own, Options, Fold,
-            cancellationToken => ServiceJournal.ReadAsync(Disk, Options, ++_incarnation, Fold.Clock, cancellationToken),
+            cancellationToken => ServiceJournal.ReadAsync(Disk, Options, _host, Fold.Clock, cancellationToken),
             () => true, _time, Api.Log, () => 0);
         await Follower.LoadAsync(default);
         _ending = new CancellationTokenSource();
@@ -69,6 +87,7 @@ internal sealed class ServiceNode
     {
         _ending!.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _running!);
+        _host!.Dispose();
     }
 
     public async Task UntilAsync(Func<ServiceState, bool> isTrue)
