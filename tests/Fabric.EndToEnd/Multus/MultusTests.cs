@@ -1,4 +1,3 @@
-using Fabric.Lab;
 using Fabric.Messages;
 
 namespace Fabric.EndToEnd;

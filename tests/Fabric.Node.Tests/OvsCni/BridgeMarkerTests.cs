@@ -1,7 +1,6 @@
 using Fabric.Kubernetes;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Options;
-using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.OvsCni;
 

@@ -2,7 +2,6 @@ using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Services;
 
 namespace Fabric.Node.Tests.Services;
 
