@@ -1,8 +1,5 @@
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Egress;
 using Fabric.Lab;
-using Fabric.Linux.Nftables;
-using Fabric.Linux.Route;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
 
@@ -11,7 +8,7 @@ namespace Fabric.Node.Tests;
 /// <summary>Virtual IPs in the real kernel, on a machine that has a second interface.</summary>
 public sealed class SeveralInterfacesTests
 {
-    private const string Second = "fabt-dmz";
+    internal const string Second = "fabt-dmz";
 
     private static readonly TimeSpan s_long = TimeSpan.FromHours(1);
 
@@ -73,33 +70,7 @@ public sealed class SeveralInterfacesTests
         Assert.Null(await LabTraffic.AskAsync(bench.Beside, address, 80));
     });
 
-    [SkippableTheory]
-    [InlineData("198.51.100.50", "192.0.2.50", "192.0.2.2", "198.51.100.2", "203.0.113.7", "main")]
-    [InlineData("198.51.100.50", "192.0.2.50", "192.0.2.2", "198.51.100.2", "203.0.113.7", "100")]
-    [InlineData("2001:db8:5::50", "2001:db8:2::50", "2001:db8:2::2", "2001:db8:5::2", "2001:db8:f::7", "main")]
-    public Task An_egress_IP_leaves_by_the_interface_that_holds_it(
-        string address, string usual, string firstRouter, string secondRouter, string far, string table) => RunAsync(async (bench, _) =>
-    {
-        bench.Machine.Ip("route", "add", "default", "via", firstRouter, "metric", "100");
-        bench.Machine.Ip("route", "add", "default", "via", secondRouter, "metric", "200", "table", table);
-        await bench.NewAddresses().HoldAsync([new(IpAddress.Parse(address)), new(IpAddress.Parse(usual))], s_long, default);
-        NodeEgress[] egress = [new(1, IpAddress.Parse(address).ToNet()), new(2, IpAddress.Parse(usual).ToNet())];
-        using var host = bench.Run(RouteNetlink.Open);
-
-        Assert.Single(EgressRoutes.Reconcile(host, egress));
-
-        Assert.Empty(EgressRoutes.Reconcile(host, egress));
-        Assert.Contains($"via {secondRouter} dev {Second}", RouteOf(egress[0]), StringComparison.Ordinal);
-        Assert.Contains($"via {firstRouter}", RouteOf(egress[1]), StringComparison.Ordinal);
-        var own = Assert.Single(host.ListRules());
-        Assert.Single(EgressRoutes.Reconcile(host, []));
-        Assert.Empty(host.ListRules());
-        Assert.Empty(host.ListRoutes(own.Family, own.Table));
-
-        string RouteOf(NodeEgress one) => bench.Machine.Ip("route", "get", far, "mark", $"{one.Mark}");
-    });
-
-    private static async Task RunAsync(Func<LinuxMachineBench, LabNamespace, Task> test)
+    internal static async Task RunAsync(Func<LinuxMachineBench, LabNamespace, Task> test)
     {
         Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing ?? "");
         using var bench = new LinuxMachineBench(_ => { });
