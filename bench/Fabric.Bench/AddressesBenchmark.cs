@@ -85,10 +85,10 @@ internal static class AddressesBenchmark
         var (run, objects) = (new SimulationRun(1), new MadeUpAddresses(addresses));
         var shape = ClusterShape.Draw(run, Nodes) with
         {
-            HoldsAddresses = true, RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = StreamRules.Default,
+            RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = StreamRules.Default,
             SnapshotEvery = HostOptions.DefaultSnapshotEvery,
         };
-        var cluster = new SimulatedCluster(run, Nodes, 0, shape, (_, services, _) =>
+        var cluster = new SimulatedCluster(run, Nodes, 0, shape, overrides: services =>
             services.AddSingleton<IKubernetesPart>(objects).AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => objects));
         new AgentContacts(run, cluster).Begin();
         // Giving the addresses is measured above, and hurries here.

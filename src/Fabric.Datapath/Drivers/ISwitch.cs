@@ -19,6 +19,9 @@ public interface ISwitch
     /// <summary>Whether the session is up.</summary>
     bool IsConnected { get; }
 
+    /// <summary>The release of Open vSwitch; null while it is not known.</summary>
+    string? Version { get; }
+
     /// <summary>
     /// How the bridge, its gateway port or its tunnel port differs from what <see cref="ConnectAsync"/> made, which repairs it; null if none does.
     /// </summary>

@@ -16,8 +16,7 @@ namespace Fabric.Node.Addresses;
 internal static class AddressesFeature
 {
     /// <summary>This node answers for addresses of the cluster that are placed here, and notices when another one can't any more.</summary>
-    /// <param name="onNetworkChange">Registers a callback for changes of the host's links and addresses.</param>
-    public static IServiceCollection AddAddresses(this IServiceCollection services, Action<IServiceProvider, Action> onNetworkChange) => services
+    public static IServiceCollection AddAddresses(this IServiceCollection services) => services
         .AddClusterStream(ClusterAddresses.Stream, FollowedStreams.Addresses)
         .AddClusterStream(AddressPlaces.Stream, FollowedStreams.AddressPlaces)
         .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
@@ -36,14 +35,6 @@ internal static class AddressesFeature
             var ovs = s.GetRequiredService<ISwitch>();
             return s.Make<AddressWatch>(s.GetRequiredService<NodeOptions>().NodeName, (Func<bool>)(() => ovs.IsConnected));
         })
-        .AddPart(s =>
-        {
-            var publisher = new InterfacePublisher(LocalAddresses.ReadInterfaces, s.GetRequiredService<ClusterLink>().Publish,
-                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
-            publisher.PublishNow();
-            onNetworkChange(s, publisher.Wake);
-            return publisher;
-        })
         .AddSingleton<IVirtualIpAnnouncer, Layer2Announcer>()
         .AddPart(s => s.Make<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))
         .AddFacts<VirtualIpSpeaker>()
@@ -52,5 +43,17 @@ internal static class AddressesFeature
         {
             var cluster = s.GetRequiredService<ClusterPlaces>();
             return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Known));
+        });
+
+    /// <summary>The cluster learns this node's interfaces, by which it chooses the nodes for an address.</summary>
+    /// <param name="onNetworkChange">Registers a callback for changes of the host's links and addresses.</param>
+    public static IServiceCollection AddInterfacePublisher(this IServiceCollection services, Action<IServiceProvider, Action> onNetworkChange) => services
+        .AddPart(s =>
+        {
+            var publisher = new InterfacePublisher(LocalAddresses.ReadInterfaces, s.GetRequiredService<ClusterLink>().Publish,
+                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+            publisher.PublishNow();
+            onNetworkChange(s, publisher.Wake);
+            return publisher;
         });
 }

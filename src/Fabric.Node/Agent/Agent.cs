@@ -166,7 +166,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
             .AddSingleton(new AgentIdentity(options.NodeName, directory.Uid, directory.Incarnation, version, time.GetUtcNow()));
         if (api is not null)
             services.AddSingleton(api);
-        return services.AddFeatures(options).BuildServiceProvider();
+        return services.AddFeatures(options).AddHostFeatures(options).BuildServiceProvider();
     }
 
     private StateDirectory OpenStateDirectory()

@@ -20,31 +20,43 @@ namespace Fabric.Node.Agent;
 /// <summary>What the agent is made of.</summary>
 internal static class AgentFeatures
 {
-    /// <summary>Registers all features that the options ask for, in the order in which they begin.</summary>
+    /// <summary>Registers the features that use the machine only through registered services. The simulation runs this same list.</summary>
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddMachine().AddControlPlane().AddHostWatch().AddLinen().AddVSwitch().AddCluster();
+        services.AddControlPlane().AddCluster().AddAddresses();
+        if (options.Kubernetes is not null)
+        {
+            services.AddKubernetes();
+            services.AddEgress();
+        }
+        if (options is { Kubernetes: not null, FollowsPolicies: true })
+            services.AddPolicies();
+        else
+            services.AddNoPolicies();
+        return options.Services == ServiceScope.Off ? services : services.AddServices();
+    }
+
+    /// <summary>Registers the real machine, and the features that open its files, sockets or network namespaces themselves.</summary>
+    public static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
+    {
+        services.AddMachine().AddHostWatch().AddLinen().AddVSwitch();
         services.AddOvsCni(options);
+        services.AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         if (options.MetricsAddress is not null)
             services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)
             services.AddRemoting();
-        services.AddAddresses((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         var hasKubernetes = options.Kubernetes is not null;
         if (hasKubernetes)
-            services.AddKubernetes().AddOvn4nfv().AddEgress();
+            services.AddOvn4nfv();
         if (hasKubernetes && options.HasVSwitchPeers)
             services.AddVSwitchPeers();
         if (hasKubernetes && options.FollowsPolicies)
-            services.AddPolicies().AddConnectionRecord();
-        else
-            services.AddNoPolicies();
+            services.AddConnectionRecord();
         if (hasKubernetes && options.FollowsPolicies && options.LoggedDrops != LoggedDrops.Off)
             services.AddDropLog();
         if (options.Services == ServiceScope.Off)
             services.AddNoServices();
-        else
-            services.AddServices();
         if (options is { Services: ServiceScope.All, ServiceHealthAddress: { } address })
             services.AddServiceHealth(address);
         if (options is { Services: ServiceScope.All, Kubernetes.Kubeconfig: null })

@@ -39,12 +39,6 @@ internal static class ControlPlane
             };
         })
         .AddSingleton<ISwitch>(s => s.GetRequiredService<OvsSwitch>())
-        .AddSingleton(s =>
-        {
-            var underlay = s.Make<UnderlayWatch>();
-            s.GetRequiredService<HostNetworkWatch>().Changed += underlay.Wake;
-            return underlay;
-        })
         // A store call may block on another process's transaction; the control plane must not.
         .AddKeyedSingleton(StoreLoop, (s, _) =>
         {
@@ -54,7 +48,6 @@ internal static class ControlPlane
         .AddSingleton(AccessCluster)
         .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
-        .AddSingleton<NodeView>()
         .AddSingleton(s => s.Make<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
 
     /// <summary>The node's entities, their reconcilers, and the answers to CNI calls.</summary>
@@ -68,6 +61,13 @@ internal static class ControlPlane
         .AddSingleton<PortRecordReader>(s =>
             token => s.GetRequiredService<ISwitch>().ReadPortRecordsAsync(s.GetRequiredService<NodeOptions>().Bridge.Value, token))
         .AddSingleton<StoreContact>().AddSingleton<ClusterStanding>().AddSingleton<PodCidrKeeper>().AddSingleton<AgentReadiness>()
+        .AddSingleton(s =>
+        {
+            var underlay = s.Make<UnderlayWatch>();
+            s.GetRequiredService<HostNetworkWatch>().Changed += underlay.Wake;
+            return underlay;
+        })
+        .AddSingleton<NodeView>()
         // Values that change while the agent runs.
         .AddSingleton<Func<NodeState>>(s => () => s.GetRequiredService<NodeFold>().State)
         .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<AgentReadiness>().Now)

@@ -16,13 +16,13 @@ internal static class ServicesFeature
 {
     /// <summary>Connections to the cluster's Services are translated by the node's flows.</summary>
     public static IServiceCollection AddServices(this IServiceCollection services) => services
+        .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
+            s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeFold>().Clock,
+            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), token))
         .AddPart(s =>
         {
-            var (cluster, clock) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<NodeFold>().Clock);
-            Func<CancellationToken, Task<ServiceJournal>> open = cancellationToken => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
-                s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), clock, s.GetRequiredService<TimeProvider>(),
-                s.GetRequiredService<AgentLog>(), cancellationToken);
-            return s.Make<ServiceFollower>(open, (Func<bool>)(() => cluster.IsSingleton));
+            var cluster = s.GetRequiredService<ClusterLink>();
+            return s.Make<ServiceFollower>((Func<bool>)(() => cluster.IsSingleton));
         })
         .AddSingleton<IAdminRoutes>(s =>
         {

@@ -19,7 +19,7 @@ internal sealed class AddressScenario
         _run = run;
         _kubernetes = new SimulatedKubernetes(run);
         var size = run.Random.Between(3, 6);
-        _cluster = new SimulatedCluster(run, size, 0, ClusterShape.Draw(run, size) with { RemovalAfter = null, HoldsAddresses = true }, _kubernetes.Open);
+        _cluster = new SimulatedCluster(run, size, 0, ClusterShape.Draw(run, size) with { RemovalAfter = null }, _kubernetes);
         _operator = new ClusterOperator(run, _cluster);
         _kinds =
         [

@@ -78,7 +78,7 @@ internal static class ClusterAudit
     private static string Text(MemberView m) => string.Create(CultureInfo.InvariantCulture,
         $"{m.Node} {m.State} since {m.Since:O} ({m.Reason}) {m.Incarnation} {m.Uid} {string.Join(' ', m.PodCidrs)}");
 
-    private static IEnumerable<PacketWalk.Endpoint> PodsOf(SimulatedMachine machine)
+    public static IEnumerable<PacketWalk.Endpoint> PodsOf(SimulatedMachine machine)
     {
         foreach (var port in machine.Ledger.Ports.Values.Where(p => p.IsReady))
         {

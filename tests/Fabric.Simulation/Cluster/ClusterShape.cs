@@ -35,9 +35,6 @@ internal sealed record ClusterShape
 
     public required StoreKind Store { get; init; }
 
-    /// <inheritdoc cref="MachineSpec.HoldsAddresses"/>
-    public bool HoldsAddresses { get; init; }
-
     public static ClusterShape Draw(SimulationRun run, int size, StoreKind store = StoreKind.Contract)
     {
         var bits = 1;

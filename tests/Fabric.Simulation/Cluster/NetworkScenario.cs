@@ -33,7 +33,7 @@ internal sealed class NetworkScenario
         _run = run;
         var size = 3;
         _kubernetes = hasObjects ? new SimulatedKubernetes(run) : null;
-        _cluster = new SimulatedCluster(run, size, 0, ClusterShape.Draw(run, size, store), _kubernetes is null ? null : _kubernetes.Open);
+        _cluster = new SimulatedCluster(run, size, 0, ClusterShape.Draw(run, size, store), _kubernetes);
         _operator = new ClusterOperator(run, _cluster);
         _troubles = new ClusterTroubles(run, _cluster, _operator);
         foreach (var machine in _cluster.Machines)

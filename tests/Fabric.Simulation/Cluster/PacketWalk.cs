@@ -13,6 +13,8 @@ namespace Fabric.Simulation;
 /// </remarks>
 internal sealed class PacketWalk(IReadOnlyList<SimulatedMachine> machines)
 {
+    private const int Syn = 2;
+
     private readonly Dictionary<SimulatedMachine, FlowTables> _tables =
         machines.ToDictionary(m => m, m => FlowTables.Of(m.Switch.Flows.Values));
 
@@ -44,6 +46,7 @@ internal sealed class PacketWalk(IReadOnlyList<SimulatedMachine> machines)
     private static Packet PacketOf(Endpoint from, Endpoint to) => Packet.From(
         (from.Address.IsV6 ? Match.Any.Tcp6() : Match.Any.Tcp())
             .InPort((uint)from.OfPort)
+            .With(OxmField.TcpFlags, Syn)
             .With(OxmField.EthSrc, from.Mac.Bits)
             .With(OxmField.EthDst, VirtualMac.Value.Bits)
             .With(from.Address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, from.Address.Bits)

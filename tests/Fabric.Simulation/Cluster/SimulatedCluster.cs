@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -11,16 +12,18 @@ namespace Fabric.Simulation;
 internal sealed class SimulatedCluster
 {
     private readonly SimulationRun _run;
-    private readonly Action<SimulatedProcess, IServiceCollection, bool>? _kubernetes;
+    private readonly SimulatedKubernetes? _kubernetes;
+    private readonly Action<IServiceCollection>? _overrides;
     private readonly AddressLedger _addresses;
 
     /// <param name="size">How many machines there are.</param>
     /// <param name="oldVersions">How many of them begin with a version that does not know the newest events.</param>
-    /// <param name="kubernetes">See <see cref="SimulatedKubernetes.Open"/>. Null: there is none.</param>
-    public SimulatedCluster(SimulationRun run, int size, int oldVersions, ClusterShape shape,
-        Action<SimulatedProcess, IServiceCollection, bool>? kubernetes = null)
+    /// <param name="kubernetes">Null: there is none.</param>
+    /// <param name="overrides">Replaces services of each agent.</param>
+    public SimulatedCluster(SimulationRun run, int size, int oldVersions, ClusterShape shape, SimulatedKubernetes? kubernetes = null,
+        Action<IServiceCollection>? overrides = null)
     {
-        (_run, _kubernetes, _addresses) = (run, kubernetes, new AddressLedger(run));
+        (_run, _kubernetes, _overrides, _addresses) = (run, kubernetes, overrides, new AddressLedger(run));
         Shape = shape;
         Ledger = new ClusterLedger(run, shape.ClusterCidrs, shape.Quarantine * (1 - 2 * shape.Drift))
         {
@@ -79,21 +82,27 @@ internal sealed class SimulatedCluster
             Vtep = string.Create(CultureInfo.InvariantCulture, $"172.30.0.{index + 1}"),
             Network = Network,
             SnapshotEvery = Shape.SnapshotEvery,
-            HoldsAddresses = Shape.HoldsAddresses,
             Drift = Shape.Drift * (2 * _run.Random.NextDouble() - 1),
             Store = process => Store.Connect(process, name),
-            Kubernetes = _kubernetes is { } kubernetes ? (process, services) => kubernetes(process, services, ReferenceEquals(machine.Streams, Newest)) : null,
+            Kubernetes = (process, services) =>
+            {
+                _kubernetes?.Connect(process, services, hasAddresses: ReferenceEquals(machine.Streams, Newest));
+                _overrides?.Invoke(services);
+            },
             Options = new MachineSpec().Options with
             {
                 ClusterCidrs = Shape.ClusterCidrs, NodePrefixLength = ClusterShape.NodePrefixLength,
                 LeaseDuration = Shape.LeaseDuration, Quarantine = Shape.Quarantine, RemovalAfter = Shape.RemovalAfter,
                 FinalizeAfter = Shape.FinalizeAfter,
+                Kubernetes = _kubernetes is null ? null : new KubernetesPlace(), FollowsPolicies = _kubernetes is not null,
+                Services = _kubernetes is null ? ServiceScope.Off : ServiceScope.Pods,
             },
         })
         {
             Streams = isOld ? Shape.OldStreams : Shape.NewStreams,
             Excuses = IsExpected,
         };
+        _kubernetes?.PutNode(machine.Spec);
         machine.Taken = (lender, number, attachment) => Taken(machine, lender, number, attachment);
         return machine;
     }

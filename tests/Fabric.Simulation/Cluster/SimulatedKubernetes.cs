@@ -1,17 +1,13 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
 
-/// <summary>A Kubernetes API with Network objects, as agents reach it: requests take virtual time, fail, and end as unknown.</summary>
+/// <summary>A Kubernetes API as agents reach it: requests take virtual time, fail, and end as unknown.</summary>
 internal sealed partial class SimulatedKubernetes
 {
     private static readonly TimeSpan Slowest = TimeSpan.FromMilliseconds(50);
@@ -27,8 +23,8 @@ internal sealed partial class SimulatedKubernetes
     {
         _run = run;
         _state = ApiState.Start(run.Loop.Time);
-        _state.LoadText(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "networks.yaml")));
-        _state.LoadText(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "addresspools.yaml")));
+        foreach (var kind in (string[])["networks", "addresspools", "egressaddresses", "nodenetworks"])
+            _state.LoadText(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", $"{kind}.yaml")));
         _requestLost = run.Rate("kubernetes: request lost", 0.2);
         _answerLost = run.Rate("kubernetes: answer lost", 0.2);
     }
@@ -37,7 +33,7 @@ internal sealed partial class SimulatedKubernetes
     public bool IsDown { get; set; }
 
     /// <param name="hasAddresses">Whether the agent's release gives addresses to Services.</param>
-    public void Open(SimulatedProcess process, IServiceCollection services, bool hasAddresses)
+    public void Connect(SimulatedProcess process, IServiceCollection services, bool hasAddresses)
     {
         var random = process.Loop.Random.Fork();
         var client = new SimulatedKubernetesApi(_state)
@@ -46,10 +42,40 @@ internal sealed partial class SimulatedKubernetes
             After = (request, cancellationToken) => PassAsync(process, random, request, isSurelyUndone: false, _answerLost, cancellationToken),
         };
         _clients.Add(client);
-        services.AddSingleton<IKubernetesApi>(client).AddSingleton<IKubernetesPart>(new Part(this, process))
-            .AddSingleton<Func<INetworkObjects>>(() => new KubernetesNetworkObjects(client, process.Time, process.Note));
+        services.AddSingleton<IKubernetesApi>(client);
         if (!hasAddresses)
             services.AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => (IAddressObjects?)null);
+    }
+
+    /// <summary>Creates or replaces objects, given as YAML.</summary>
+    public void Apply(string yaml) => _state.LoadText(yaml);
+
+    /// <summary>Deletes an object if it exists.</summary>
+    public void Delete(string group, string version, string plural, string name)
+    {
+        var kind = _state.Find(group, version, plural)!;
+        if (_state.List(kind, new ListOptions()).Items.FirstOrDefault(o => o["metadata"]!["name"]!.ToString() == name) is { } found)
+            _state.Delete(kind, found["metadata"]!["namespace"]?.ToString(), name, DeleteOptions.None);
+    }
+
+    public void PutNode(MachineSpec machine) => Apply($$$"""{apiVersion: v1, kind: Node, metadata: {name: {{{machine.Name}}}}}""");
+
+    /// <summary>Creates a pod, or changes its label <c>app</c>.</summary>
+    public PodRef PutPod(string name, string node, string app)
+    {
+        Apply($$$"""
+            {apiVersion: v1, kind: Pod, metadata: {name: {{{name}}}, labels: {app: {{{app}}}}},
+             spec: {nodeName: {{{node}}}, containers: [{name: main, image: none}]}}
+            """);
+        return new PodRef("default", name, _state.Get(Pods, "default", name)["metadata"]!["uid"]!.ToString());
+    }
+
+    /// <summary>As the kubelet does after an ADD.</summary>
+    public void ReportRunning(string name, IEnumerable<string> addresses)
+    {
+        var pod = _state.Get(Pods, "default", name);
+        pod["status"] = new JsonObject { ["phase"] = "Running", ["podIPs"] = new JsonArray([.. addresses.Select(a => new JsonObject { ["ip"] = a })]) };
+        _state.Replace(Pods, "default", name, pod, "status", WriteOptions.None);
     }
 
     public void Break() => _isBroken = true;
@@ -78,6 +104,8 @@ internal sealed partial class SimulatedKubernetes
         ? "no object"
         : there["status"]?["conditions"]?[0] is { } ready ? $"{ready["status"]} {ready["reason"]}" : "no condition";
 
+    private ApiKind Pods => _state.Find("", "v1", "pods")!;
+
     private ApiKind Kind => _state.Find("fabric.cni.dev", "v1alpha1", "networks")!;
 
     private JsonObject? Find(NetworkName network) =>
@@ -91,37 +119,5 @@ internal sealed partial class SimulatedKubernetes
             return;
         process.Note($"kubernetes: {request} {(isSurelyUndone ? "does not get through" : "is not answered")}");
         throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "no answer", isSurelyUndone);
-    }
-
-    /// <summary>Nobody watches Node objects here: machines come and go by their leases.</summary>
-    private sealed class Part(SimulatedKubernetes server, SimulatedProcess process) : IKubernetesPart, INodeObjects
-    {
-        public ChangeSignal Changed { get; } = new();
-
-        public string? Fault => server.IsDown ? "no answer" : null;
-
-        public Task<string?> ObjectUidAsync(CancellationToken cancellationToken) =>
-            Task.FromResult(Fault is null ? $"object of {process.Name}" : null);
-
-        public INodeObjects FollowNodes() => this;
-
-        public ImmutableSortedDictionary<NodeName, NodeObservation>? Look() => null;
-
-        public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) => Task.FromResult<bool?>(null);
-
-        public void Report(ImmutableSortedDictionary<NodeName, AbsentAgent> absent)
-        {
-        }
-
-        public async Task RunAsync(CancellationToken cancellationToken)
-        {
-            try
-            {
-                await Changed.WaitAsync(Changed.Count, cancellationToken);
-            }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-            {
-            }
-        }
     }
 }

@@ -27,9 +27,6 @@ internal sealed record MachineSpec
     /// <summary>Registers the Kubernetes API as a process of this machine reaches it; null outside Kubernetes.</summary>
     public Action<SimulatedProcess, IServiceCollection>? Kubernetes { get; init; }
 
-    /// <summary>Whether its agent answers for the cluster's addresses.</summary>
-    public bool HoldsAddresses { get; init; }
-
     /// <summary>How much faster than the world's its clocks go; 0.001 gains a millisecond each second.</summary>
     public double Drift { get; init; }
 

@@ -119,7 +119,7 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
         attachment,
         sandbox?.Ref.Path ?? "",
         sandbox is null ? CniNetNs.NotGiven : CniNetNs.Attached,
-        new CniArgs(null, "", null, []),
+        new CniArgs(PodOf(attachment).Object, "", null, []),
         new CniConfiguration("1.1.0", new NetworkName("fabric"), "fabric-cni", "/cni.sock", 0, null, null, [], CniDns.Empty, null,
             "digest", default),
         ImmutableArray<AttachmentId>.Empty,
@@ -130,6 +130,9 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
     internal sealed class Pod
     {
         public required KernelState.PodNamespace Namespace { get; set; }
+
+        /// <summary>Null outside Kubernetes.</summary>
+        public PodRef? Object { get; set; }
 
         /// <summary>Whether an ADD was acknowledged and no DEL was sent since.</summary>
         public bool IsAttached { get; set; }

@@ -52,6 +52,9 @@ internal sealed class SimulatedMachine
 
     public MemoryJournal Disk { get; private set; } = new();
 
+    /// <summary>The journal of Services. A power cut loses nothing of it.</summary>
+    public MemoryJournal ServicesDisk { get; private set; } = new();
+
     public KernelState Kernel { get; }
 
     public SwitchState Switch { get; }
@@ -210,6 +213,7 @@ internal sealed class SimulatedMachine
         Uid = $"uid-{Spec.Name}-{_boots}";
         _written.Clear();
         _incarnation = 0;
+        ServicesDisk = new MemoryJournal();
         Disk = new MemoryJournal();
         Ledger = NewLedger();
         Replay = new JournalReplay();

@@ -7,13 +7,13 @@ using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Fabric.Node.Addresses;
 using Fabric.Node.Agent;
-using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 using Fabric.Node.CniSpec;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
+using Fabric.Node.Services;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
@@ -138,22 +138,26 @@ internal sealed class SimulatedNode : ICniExecutor
         var services = new ServiceCollection().AddSingleton(node).AddSingleton(node.Options).AddSingleton(fold)
             .AddSingleton(new AgentIdentity(node.Options.NodeName, node.NodeUid, _incarnation, node.Version, Process.Time.GetUtcNow()))
             .AddSingleton<TimeProvider>(Process.Time).AddSingleton(new AgentLog(new TraceLogger(Process, _machine.Excuses)))
-            .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch).AddSingleton<IAddStep>(_machine.Annotations)
-            .AddControlPlane();
+            .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch);
+        if (_machine.Spec.Store is { } store)
+            AddClusterMember(services.AddFeatures(node.Options), node.Options, fold, store);
+        else
+            services.AddControlPlane().AddSingleton<IAddStep>(_machine.Annotations);
         services.AddOvsCniPlugins().AddSingleton<IUserBridges>(new SimulatedUserBridges(_run, Process, _machine));
-        if (_machine.Spec.Store is not { } store)
-            return services;
+        return services;
+    }
+
+    /// <summary>What the features would get from the real machine and from the other agents.</summary>
+    private void AddClusterMember(IServiceCollection services, NodeOptions options, NodeFold fold, Func<SimulatedProcess, IClusterStore> store)
+    {
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
-            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddCluster();
-        // The other parts of this feature read the real machine.
-        foreach (var service in new ServiceCollection().AddAddresses((_, _) => { }).Where(s => s.ServiceType != typeof(IAgentPart)))
-            services.Add(service);
-        if (_machine.Spec.HoldsAddresses)
-            services.AddSingleton<IAgentPart>(s => s.GetRequiredService<VirtualIpSpeaker>());
-        services.AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync));
+            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
+            .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
+            .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
+                new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
+                s.GetRequiredService<EntityHost>(), fold.Clock, token));
         _machine.Spec.Kubernetes?.Invoke(Process, services);
-        return services;
     }
 
     /// <summary>As over the agents' own connections.</summary>

@@ -26,6 +26,8 @@ internal sealed class SimulatedSwitch : ISwitch
 
     public bool IsAlive => _process.IsAlive;
 
+    public string? Version => null;
+
     public bool IsConnected { get; private set; }
 
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports { get; private set; } =
