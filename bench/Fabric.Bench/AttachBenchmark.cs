@@ -50,11 +50,13 @@ internal static class AttachBenchmark
     {
         Samples add = new(), check = new(), del = new(), refAdd = new(), refCheck = new(), refDel = new(), binary = new();
         Samples netlink = new(), port = new(), flow = new();
+        var profile = new AddProfile();
         for (var round = -3; round < rounds; round++)
         {
             LabNamespace mine = pods.Take(), theirs = pods.Take(), bare = pods.Take();
             var name = $"pod{there}-{round + 3}";
             var added = fabric.Cni.Add(name, mine);
+            var addedAt = DateTimeOffset.UtcNow;
             var refAdded = reference.Cni.Add(name, theirs);
             var linked = raw.Link(1000 + round, bare);
             var ported = await raw.AddPortsAsync(1000 + round);
@@ -74,6 +76,7 @@ internal static class AttachBenchmark
             if (round < 0)
                 continue;
             add.Add(added);
+            profile.Add(name, addedAt, added);
             check.Add(checkedIn);
             del.Add(deleted);
             refAdd.Add(refAdded);
@@ -94,6 +97,7 @@ internal static class AttachBenchmark
             + $"flow {flow.Median.TotalMilliseconds:0.00}, binary {binary.Median.TotalMilliseconds:0.00}");
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, 0.5));
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, 1.3));
+        await profile.ReportAsync(results, fabric, there);
         results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, 1));
         results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, 0.2));
     }
