@@ -262,6 +262,8 @@ public abstract class KernelContract
 
         await AnnounceAsync(bench, s_first, pod);
         await AnnounceAsync(bench, s_first, pod);
+        // It waits for the port, and fails with it.
+        await Assert.ThrowsAsync<TimeoutException>(() => bench.Kernel.AnnounceAsync(s_first, pod, Task.FromException(new TimeoutException()), default));
     });
 
     [SkippableFact]
@@ -285,7 +287,7 @@ public abstract class KernelContract
         bench.Kernel.AttachAsync(request, pod, CancellationToken.None);
 
     private static Task AnnounceAsync(KernelBench bench, PodLinkRequest request, Sandbox pod) =>
-        bench.Kernel.AnnounceAsync(request, pod, CancellationToken.None);
+        bench.Kernel.AnnounceAsync(request, pod, Task.CompletedTask, CancellationToken.None);
 
     private static Task DetachAsync(KernelBench bench, PodLinkRequest request, Sandbox? pod) =>
         bench.Kernel.DetachAsync(request.Attachment, request.HostInterface, pod, CancellationToken.None);

@@ -11,7 +11,8 @@ public interface IKernel
     Task<PodLinkMade> AttachAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken);
 
     /// <summary>Announces the pod's addresses on its link (gratuitous ARP, unsolicited NA).</summary>
-    Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken);
+    /// <param name="forwarding">The announcement is prepared at once, and sent when this task has succeeded. Its failure is passed on.</param>
+    Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken);
 
     /// <summary>
     /// Reports each MAC that the pod's interface gets from now on. The pod's namespace exists at least as long as the MACs are read.

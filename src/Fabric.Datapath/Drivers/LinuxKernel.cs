@@ -82,13 +82,16 @@ public sealed class LinuxKernel : IKernel, IDisposable
                     : [.. facts.RoutesLeftOut.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))]);
         }, cancellationToken);
 
-    public Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken) =>
-        RunAsync("announce", () =>
+    public async Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken)
+    {
+        using var announcer = await RunAsync("announce", () => PodAnnouncer.Open(NamespaceOf(sandbox), request.Attachment.IfName.Value), cancellationToken);
+        await forwarding;
+        await RunAsync("announce", () =>
         {
-            PodLink.Announce(NamespaceOf(sandbox), request.Attachment.IfName.Value,
-                [.. request.Addresses.Select(a => a.Address.ToNet())]);
+            announcer.Announce([.. request.Addresses.Select(a => a.Address.ToNet())]);
             return true;
         }, cancellationToken);
+    }
 
     public Task<IAsyncEnumerable<MacAddress>> WatchMacAsync(
         AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken) =>

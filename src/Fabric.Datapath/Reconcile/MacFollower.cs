@@ -18,11 +18,22 @@ public sealed class MacFollower(IKernel kernel, IEntityHost host, TimeProvider t
     private readonly Dictionary<AttachmentId, CancellationTokenSource> _following = [];
 
     /// <summary>Starts to follow. Once this has completed, no change is missed.</summary>
+    /// <param name="forwarding">The watch is opened at once, and read when this task has succeeded.</param>
     /// <exception cref="KernelException">The pod's namespace can't be watched.</exception>
-    public async Task FollowAsync(DriverRequest request, DriverCall.Plumb call, Sandbox sandbox, CancellationToken cancellationToken)
+    public async Task FollowAsync(DriverRequest request, DriverCall.Plumb call, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken)
     {
         var macs = await kernel.WatchMacAsync(call.Attachment, sandbox, cancellationToken);
-        _ = ReadAsync(request, call, macs);
+        try
+        {
+            await forwarding;
+        }
+        finally
+        {
+            // Only reading closes the watch, so it is read after a failure too, and cancelled at once.
+            _ = ReadAsync(request, call, macs);
+            if (!forwarding.IsCompletedSuccessfully)
+                Leave(call.Attachment);
+        }
     }
 
     /// <summary>Called when the attachment is being removed. Releases its namespace.</summary>

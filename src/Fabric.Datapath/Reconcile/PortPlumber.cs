@@ -28,22 +28,30 @@ public sealed class PortPlumber(
         var until = deadline.Token;
         await plumbing.MakeAsync(request, call.Attachment, call.Attempt, async (link, enter) =>
         {
-            var (asked, made) = (link.Port.Request!, link.Made);
-            enter("port");
-            reconciler.LinkAppeared(asked.HostInterface);
-            var there = await WhenForwardingAsync(call, until);
-            var forwardingAt = time.GetUtcNow();
-            enter("bandwidth");
-            // Open vSwitch removes every limit from a device that it opens, so it comes now.
-            if (asked.Runtime.Bandwidth?.Ingress is not null)
-                await kernel.RepairLinksAsync([LinkKeeper.WantedOf(asked, made.HostIfIndex, made.HostMac)], until);
-            enter("host ports");
-            if (!asked.Runtime.HostPorts.IsEmpty)
-                await gateway.WhenSetAsync(until);
-            enter("announcement");
-            await Task.WhenAll(kernel.AnnounceAsync(link.Request, link.Sandbox, until), _macs.FollowAsync(request, call, link.Sandbox, until));
-            return new ForwardingPort(there.OfPort!.Value, there.InterfaceUuid, forwardingAt);
+            // Open vSwitch takes longest. The work in the pod's namespace is prepared meanwhile, and all three end before the namespace is released.
+            var forwarding = ForwardAsync(call, link, enter, until);
+            await Task.WhenAll(forwarding, kernel.AnnounceAsync(link.Request, link.Sandbox, forwarding, until),
+                _macs.FollowAsync(request, call, link.Sandbox, forwarding, until));
+            return await forwarding;
         }, until);
+    }
+
+    private async Task<ForwardingPort> ForwardAsync(DriverCall.Plumb call, NewLink link, Action<string> enter, CancellationToken until)
+    {
+        var (asked, made) = (link.Port.Request!, link.Made);
+        enter("port");
+        reconciler.LinkAppeared(asked.HostInterface);
+        var there = await WhenForwardingAsync(call, until);
+        var forwardingAt = time.GetUtcNow();
+        enter("bandwidth");
+        // Open vSwitch removes every limit from a device that it opens, so it comes now.
+        if (asked.Runtime.Bandwidth?.Ingress is not null)
+            await kernel.RepairLinksAsync([LinkKeeper.WantedOf(asked, made.HostIfIndex, made.HostMac)], until);
+        enter("host ports");
+        if (!asked.Runtime.HostPorts.IsEmpty)
+            await gateway.WhenSetAsync(until);
+        enter("announcement");
+        return new ForwardingPort(there.OfPort!.Value, there.InterfaceUuid, forwardingAt);
     }
 
     private async Task<SwitchPort> WhenForwardingAsync(DriverCall.Plumb call, CancellationToken cancellationToken)

@@ -44,11 +44,12 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         return new PodLinkMade(link.Index, HostMacOf(link), link.PodIndex, request.Mac, request.MtuBytes, leftOut);
     }
 
-    public async Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken)
+    public async Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken)
     {
         await StepAsync("announce", machine.Faults.KernelFails);
         if (!((SimulatedSandbox)sandbox).Namespace.Interfaces.ContainsKey(request.Attachment.IfName.Value))
             throw Declined("announce", $"{request.Attachment.IfName}: No such device");
+        await forwarding;
     }
 
     public async Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken)

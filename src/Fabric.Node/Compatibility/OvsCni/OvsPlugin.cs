@@ -314,7 +314,7 @@ internal sealed class OvsPlugin(
             try
             {
                 await kernel.AttachAsync(link, sandbox, cancellationToken);
-                await kernel.AnnounceAsync(link, sandbox, cancellationToken);
+                await kernel.AnnounceAsync(link, sandbox, Task.CompletedTask, cancellationToken);
                 var answer = await host.AskPortAsync(request, new RecordLease(port.Attempt, lease));
                 if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
                     return (CniOutcomes.ResultOf(attached.State, request, sandbox), null);

@@ -40,7 +40,7 @@ public sealed class UserBridgePlumber(
                 var forwardingAt = time.GetUtcNow();
                 enter("announcement");
                 if (link.Made.PodIfIndex > 0)
-                    await kernel.AnnounceAsync(link.Request, link.Sandbox, until);
+                    await kernel.AnnounceAsync(link.Request, link.Sandbox, Task.CompletedTask, until);
                 return new ForwardingPort(UserBridgePort.NoOfPort, there.InterfaceUuid, forwardingAt, there.OfPort);
             }, until);
         }
