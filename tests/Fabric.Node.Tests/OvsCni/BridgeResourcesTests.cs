@@ -4,7 +4,7 @@ using Fabric.Kubernetes;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Options;
 
-namespace Fabric.Node.Tests.Compatibility;
+namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>Which resources a node lacks or has too many.</summary>
 public sealed class BridgeResourcesTests
