@@ -56,17 +56,48 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         await _egresses.SetAsync(lab.Node2, lab.Pod1A);
         await lab.Node1.ChangeAsync([], [EgressFlows.Here(lab.Node1.Parameters, Egresses.Number, v6, 21)]);
         await using var holder = await lab.Node2.ConnectAsync();
+        await using var stale = await lab.Node1.ConnectAsync();
 
         await LabWait.UntilAsync(async () =>
         {
             await holder.SendPacketAsync(EgressRedirects.To(lab.Node2.Parameters, lab.Node1.AsPeer, Egresses.Number, v6)!);
+            if ((await LearnedAsync()).Count == 0)
+                return false;
+            // A cached flow from before the change would lead to the holder too.
+            lab.Node1.Ovs.Appctl("revalidator/purge");
             return await AskOutsideAsync(lab.Pod1A, v6) == $"outside {Fixed(v6)}";
         }, "the pod leaves by the other node", TimeSpan.FromSeconds(60));
+        lab.Node1.Ovs.Appctl("revalidator/purge");
+        await lab.Node1.ChangeAsync(await LearnedAsync(), []);
 
-        await using var stale = await lab.Node1.ConnectAsync();
-        var learned = await stale.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect });
-        Assert.Contains(learned, EgressRedirects.IsLearned);
-        await lab.Node1.ChangeAsync(learned.Where(EgressRedirects.IsLearned), []);
+        async Task<List<Flow>> LearnedAsync() =>
+            [.. (await stale.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect })).Where(EgressRedirects.IsLearned)];
+    }
+
+    [SkippableFact]
+    public async Task A_redirect_over_an_IPv6_underlay_is_learned_with_both_tunnel_ends()
+    {
+        NeedsLab();
+        var network = lab.Node1.Parameters with { LocalVteps = [Messages.IpAddress.Parse("fd00:30::1")], SetsTunnelSource = true };
+        Flow[] flows = [.. EgressFlows.ForPeer(network, lab.Node2.AsPeer with { Vteps = [Messages.IpAddress.Parse("fd00:30::2")] })];
+        await lab.Node1.ChangeAsync([], flows);
+        try
+        {
+            await using var connection = await lab.Node1.ConnectAsync();
+            var present = (await connection.DumpFlowsAsync(new FlowFilter { Table = 0 })).Select(flow => flow.ToString()).ToList();
+            Assert.All(flows, flow => Assert.Contains(Flow.Parse(flow.ToString()).ToString(), present));
+
+            lab.Node1.Ovs.Appctl("ofproto/trace", PipelineNode.Bridge, "in_port=1,tun_id=0xffc000,tun_ipv6_src=fd00:30::2,"
+                + "tun_ipv6_dst=fd00:30::1,dl_type=0x88b5,dl_src=0a:fa:b0:e0:00:07,dl_dst=0a:fa:b0:00:86:dd", "-generate");
+            var learned = Assert.Single(await connection.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect }),
+                flow => flow.Match.ToString() == "ipv6,reg10=0x7/0xfff");
+            await lab.Node1.ChangeAsync([learned], []);
+            Assert.Equal("set_field:0x4000/0x4000->reg0,set_field:fd00:30::1->tun_ipv6_src,set_field:fd00:30::2->tun_ipv6_dst", learned.Actions.ToString());
+        }
+        finally
+        {
+            await lab.Node1.ChangeAsync(flows, []);
+        }
     }
 
     [SkippableTheory]
