@@ -60,7 +60,7 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
         return new AddressClaim(new ObjectRef("Service", "shop", name, $"uid-{name}", "1"), [false], [], ["public"]);
     }
 
-    /// <summary>Node objects: nobody has read them.</summary>
+    /// <summary>Node objects, which have not been read.</summary>
     private sealed class Unchanging : INodeObjects
     {
         public ChangeSignal Changed { get; } = new();

@@ -32,7 +32,7 @@ internal sealed record AddressIndex(
     public (int Used, int Resting) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Resting: 0), (sum, range) =>
         (sum.Used + CountIn(Taken, range) - CountIn(Resting, range), sum.Resting + CountIn(Resting, range)));
 
-    /// <summary>The first address of a range that nobody has and that does not rest.</summary>
+    /// <summary>The first address of a range that is neither assigned nor in quarantine.</summary>
     public IpAddress? LowestFree(AddressRange range)
     {
         var first = Taken.IndexOf(range.First);

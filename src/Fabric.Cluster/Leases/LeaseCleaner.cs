@@ -11,7 +11,7 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Leas
     private static readonly TimeSpan s_shortest = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Deletes the leases of removed nodes once nobody renews them. Otherwise the store would keep one for every node that ever existed.
+    /// Deletes the leases of removed nodes once they have expired. Otherwise the store would keep one for every node that ever existed.
     /// </summary>
     public async Task DeleteLeasesAsync(CancellationToken cancellationToken)
     {

@@ -93,7 +93,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
             }
             catch (OvsdbException e) when (e.Code == OvsdbErrorCode.ConstraintViolation)
             {
-                // Somebody has taken a name since OVSDB last reported. The next attempt knows by whom.
+                // Another client has taken a name since OVSDB last reported. The next attempt sees its port.
                 throw new SwitchException($"add {ports.Length} ports", e.Message, isTransient: true, e);
             }
             Drain();
@@ -109,7 +109,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
                 if (db.Monitor.Snapshot["Port"].FirstOrDefault(p => p.Value["name"].Text == name.Value) is not { Value: not null } row
                     || row.Value["external_ids"][ExternalIds.Owner]?.AsString() != Bridge!.Bridge)
                     continue;
-                // The userspace datapath stalls at each removal, so wait for one before the next is sent. Nobody needs to wait for the last one,
+                // The userspace datapath stalls at each removal, so wait for one before the next is sent. The last one needs no wait,
                 // because its flows are gone already.
                 if (_removalConfig > 0)
                     await db.WaitAppliedAsync(_removalConfig, cancellationToken);

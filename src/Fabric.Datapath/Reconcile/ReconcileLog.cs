@@ -50,7 +50,7 @@ internal sealed class ReconcileLog(
     }
 
     /// <summary>
-    /// Records that history is missing, if the flows are not those that the journal ends with. Nobody wrote down what happened on the bridge between
+    /// Records that history is missing, if the flows are not those that the journal ends with. No event says what happened on the bridge between
     /// the previous agent's last event and this agent's first look. The previous agent may have been killed before it recorded its last changes, or
     /// the journal could not be written. Others may have changed flows or restarted Open vSwitch.
     /// </summary>

@@ -10,7 +10,7 @@ namespace Fabric.Datapath.Services;
 internal static class ServiceConnections
 {
     /// <summary>
-    /// The requests that end a changed frontend's datagrams to endpoints that it has no more. A UDP client goes on as before until somebody tells it, while a
+    /// The requests that end a changed frontend's datagrams to endpoints that it has no more. A UDP client goes on as before until it gets an error, while a
     /// TCP connection may still be served to its end.
     /// </summary>
     /// <param name="scope">For whom the bridge serves it.</param>

@@ -330,7 +330,7 @@ internal sealed class OpenFlowChannel(
     /// <summary>Sends without waiting; a failure ends the connection, and with it all pending requests.</summary>
     public void SendInBackground(WireWriter message) => Observe(SendAsync(message, CancellationToken.None));
 
-    /// <summary>Observes the exception of a task that nobody awaits; the failure has been reported elsewhere.</summary>
+    /// <summary>Observes the exception of a task that is not awaited; the failure has been reported elsewhere.</summary>
     private static void Observe(Task task) => _ = task.ContinueWith(
         static done => done.Exception, CancellationToken.None,
         TaskContinuationOptions.ExecuteSynchronously | TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);

@@ -27,7 +27,7 @@ internal abstract record OvsdbInput
 }
 
 /// <summary>
-/// A result or a failure as a value, so that a reply nobody waits for any more is not an unobserved exception.
+/// A result or a failure as a value, so that an abandoned reply is not an unobserved exception.
 /// </summary>
 internal readonly record struct Reply<T>(T? Result, OvsdbException? Failure)
 {
