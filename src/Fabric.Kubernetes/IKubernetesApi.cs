@@ -54,8 +54,9 @@ public interface IKubernetesApi
     /// last version seen.
     /// </summary>
     /// <param name="resourceVersion">Of a list, an object or a bookmark.</param>
+    /// <param name="accepted">Called when the server has accepted the request. The first event may come minutes later, or never.</param>
     /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: list again.</exception>
-    IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion,
+    IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
         CancellationToken cancellationToken)
         where T : class, IApiObject;
 }

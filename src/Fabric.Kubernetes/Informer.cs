@@ -145,7 +145,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
-        await foreach (var e in api.WatchAsync(kind, query, _version!, cancellationToken))
+        // Quiet objects send no event, and bookmarks are optional, so an accepted watch must be enough to end a fault.
+        await foreach (var e in api.WatchAsync(kind, query, _version!, ClearFault, cancellationToken))
         {
             switch (e)
             {
@@ -172,6 +173,11 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     {
         _seen = _version = version ?? _version;
         _backoff.Reset();
+        ClearFault();
+    }
+
+    private void ClearFault()
+    {
         if (Fault is null)
             return;
         Fault = null;

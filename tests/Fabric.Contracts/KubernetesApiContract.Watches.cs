@@ -123,7 +123,7 @@ public abstract partial class KubernetesApiContract
         var map = await ConfigMap("a", "1");
         // kube-apiserver sends a bookmark once a minute.
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1) + Patience);
-        await using var watch = Api.WatchAsync(WidgetObject.Resource, Here, from, patience.Token).GetAsyncEnumerator(patience.Token);
+        await using var watch = Api.WatchAsync(WidgetObject.Resource, Here, from, accepted: null, patience.Token).GetAsyncEnumerator(patience.Token);
         var next = watch.MoveNextAsync();
         await ProvokeBookmarksAsync();
         Assert.True(await next);
@@ -131,9 +131,22 @@ public abstract partial class KubernetesApiContract
         Assert.True(long.Parse(version) >= long.Parse(map.Metadata.ResourceVersion!));
     }
 
+    [SkippableFact]
+    public async Task A_silent_watch_reports_that_it_was_accepted()
+    {
+        var from = (await List(Here, 0)).ResourceVersion;
+        var accepted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var end = new CancellationTokenSource();
+        var firstChange = Api.WatchAsync(WidgetObject.Resource, Here, from, accepted.SetResult, end.Token)
+            .AnyAsync(e => e is not WatchEvent<WidgetObject>.Bookmark, end.Token).AsTask();
+        await accepted.Task.WaitAsync(Patience);
+        await end.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => firstChange);
+    }
+
     /// <summary>Without bookmarks, which come when the server likes.</summary>
     private IAsyncEnumerator<WatchEvent<WidgetObject>> Watch(ObjectQuery query, string from, CancellationToken cancellationToken) =>
-        Api.WatchAsync(WidgetObject.Resource, query, from, cancellationToken).Where(e => e is not WatchEvent<WidgetObject>.Bookmark)
+        Api.WatchAsync(WidgetObject.Resource, query, from, accepted: null, cancellationToken).Where(e => e is not WatchEvent<WidgetObject>.Bookmark)
             .GetAsyncEnumerator(cancellationToken);
 
     private static async Task<string> Next(IAsyncEnumerator<WatchEvent<WidgetObject>> watch) => (await watch.MoveNextAsync() ? watch.Current : null) switch

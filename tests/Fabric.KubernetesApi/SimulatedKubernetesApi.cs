@@ -102,7 +102,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         }, cancellationToken);
 
     public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(
-        ResourceKind<T> kind, ObjectQuery query, string resourceVersion, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted, [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
         var request = new ApiRequest("WATCH", kind, query.Namespace, null);
@@ -111,6 +111,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         _watches.Add(watch);
         try
         {
+            accepted?.Invoke();
             while (await watch.WaitAsync(cancellationToken))
             {
                 while (watch.TryRead(out var read))

@@ -92,7 +92,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         }
     }
 
-    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion,
+    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
@@ -106,6 +106,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(seconds) + Deadline, _time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         using var answer = await _connection.SendAsync(HttpMethod.Get, path, null, request, Deadline, cancellationToken);
+        accepted?.Invoke();
         await using var lines = LineReader.Read(await answer.Content.ReadAsStreamAsync(both.Token), both.Token).GetAsyncEnumerator(both.Token);
         while (true)
         {

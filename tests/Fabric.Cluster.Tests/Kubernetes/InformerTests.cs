@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Fabric.Kubernetes;
 using static Fabric.Cluster.Tests.ScriptedServer;
 
@@ -28,6 +29,28 @@ public sealed class InformerTests
             await informer.Changed.WaitAsync(seen, stop.Token);
         }
         Assert.True(informer.HasSynced);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
+    [Fact]
+    public async Task A_fault_ends_when_the_watch_resumes_although_no_event_follows()
+    {
+        using var server = new ScriptedServer(
+            Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[{"metadata":{"name":"a"}}]}"""),
+            Answer("403 Forbidden", """{"kind":"Status","code":403,"reason":"Forbidden","message":"not yet"}"""),
+            Answer("200 OK", ""),
+            null);
+        using var api = server.Open();
+        var reports = Channel.CreateUnbounded<string>();
+        var informer = new Informer<NodeObject, string>(
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, text => reports.Writer.TryWrite(text));
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var running = informer.RunAsync(stop.Token);
+
+        Assert.Contains("can't be followed", await reports.Reader.ReadAsync(stop.Token), StringComparison.Ordinal);
+        Assert.EndsWith("the Kubernetes API answers again", await reports.Reader.ReadAsync(stop.Token), StringComparison.Ordinal);
+        Assert.Null(informer.Fault);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     }

@@ -115,7 +115,8 @@ public sealed class BridgeWatchTests
 
         private async Task ObserveAsync(CancellationToken cancellationToken)
         {
-            await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, _node!.Metadata.ResourceVersion!, cancellationToken))
+            var from = _node!.Metadata.ResourceVersion!;
+            await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, from, accepted: null, cancellationToken))
             {
                 if (change is not WatchEvent<NodeObject>.Put put)
                     continue;

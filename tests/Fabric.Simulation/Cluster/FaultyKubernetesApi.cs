@@ -60,13 +60,13 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
         WriteAsync($"DELETE {kind}/{name}", () => _server.DeleteAsync(kind, ns, name, preconditions, CancellationToken.None),
             preconditions is not null, cancellationToken);
 
-    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion,
+    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
         var what = $"WATCH {kind}";
         await ReadAsync(what, () => Task.FromResult(true), cancellationToken);
-        await foreach (var change in _server.WatchAsync(kind, query, resourceVersion, cancellationToken))
+        await foreach (var change in _server.WatchAsync(kind, query, resourceVersion, accepted, cancellationToken))
         {
             await WayAsync(cancellationToken);
             if (_random.Chance(_state.Faults.WatchBreaks))

@@ -127,7 +127,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             }
             if (_version is null)
                 return;
-            await foreach (var change in api.WatchAsync(JournalObject.Resource, journals, _version, request.Token))
+            await foreach (var change in api.WatchAsync(JournalObject.Resource, journals, _version, accepted: null, request.Token))
             {
                 deaf.Change(Silence, Timeout.InfiniteTimeSpan);
                 Take(change);

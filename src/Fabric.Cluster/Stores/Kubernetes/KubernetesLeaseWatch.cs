@@ -78,7 +78,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
             while (true)
             {
                 var isEmpty = true;
-                await foreach (var change in api.WatchAsync(LeaseObject.Resource, query, _version, both.Token))
+                await foreach (var change in api.WatchAsync(LeaseObject.Resource, query, _version, accepted: null, both.Token))
                 {
                     isEmpty = false;
                     Take(change);
