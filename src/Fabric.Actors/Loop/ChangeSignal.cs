@@ -57,6 +57,20 @@ public sealed class ChangeSignal
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    /// <summary>Calls <paramref name="changed"/> now and after each change, until cancelled. Changes in quick succession may count as one.</summary>
+    public Task SubscribeAsync(Action changed, CancellationToken cancellationToken) => UntilAsync(() =>
+    {
+        changed();
+        return false;
+    }, cancellationToken);
+
+    /// <summary>Completes when <paramref name="condition"/> holds. It is checked now and after each change.</summary>
+    public async Task UntilAsync(Func<bool> condition, CancellationToken cancellationToken)
+    {
+        for (var seen = Count; !condition(); seen = Count)
+            await WaitAsync(seen, cancellationToken);
+    }
+
     private void Leave(TaskCompletionSource waiter)
     {
         lock (_gate)

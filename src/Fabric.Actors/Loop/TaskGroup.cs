@@ -3,6 +3,15 @@ namespace Fabric.Actors;
 /// <summary>Runs tasks that belong together: when one ends, all end.</summary>
 public static class TaskGroup
 {
+    /// <summary>Runs the tasks that <paramref name="start"/> returns. The token that it gets is cancelled when the first task ends.</summary>
+    /// <exception cref="OperationCanceledException">Cancelled, and no task has failed.</exception>
+    public static async Task RunAsync(Func<CancellationToken, Task[]> start, CancellationToken cancellationToken)
+    {
+        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await RunAsync(start(term.Token), term);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
     /// <summary>Cancels the term when the first task ends. Once all have ended, throws the first failure.</summary>
     public static async Task RunAsync(IReadOnlyCollection<Task> tasks, CancellationTokenSource term)
     {

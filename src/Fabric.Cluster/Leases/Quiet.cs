@@ -22,12 +22,7 @@ internal static class Quiet
     {
         try
         {
-            while (true)
-            {
-                var seen = source.Count;
-                target.Raise();
-                await source.WaitAsync(seen, cancellationToken);
-            }
+            await source.SubscribeAsync(target.Raise, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {

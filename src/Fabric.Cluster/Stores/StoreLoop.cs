@@ -84,8 +84,7 @@ internal sealed class StoreLoop(
             failWatches(Closed());
             _life.Cancel();
             await watching();
-            for (var seen = _callEnded.Count; _calls > 0; seen = _callEnded.Count)
-                await _callEnded.WaitAsync(seen, CancellationToken.None);
+            await _callEnded.UntilAsync(() => _calls == 0, CancellationToken.None);
             return true;
         });
         _life.Dispose();

@@ -22,9 +22,7 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEn
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         watch.Changed += Wake;
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([watch.RunAsync(term.Token), FollowAsync(term.Token), .. _reconcilers.Select(r => r.RunAsync(term.Token))], term);
-        cancellationToken.ThrowIfCancellationRequested();
+        await TaskGroup.RunAsync(term => [watch.RunAsync(term), FollowAsync(term), .. _reconcilers.Select(r => r.RunAsync(term))], cancellationToken);
     }
 
     public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions([.. _reconcilers.Select(r => r.Fault)]);
@@ -43,15 +41,10 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEn
             reconciler.Wake();
     }
 
-    private async Task FollowAsync(CancellationToken cancellationToken)
+    private Task FollowAsync(CancellationToken cancellationToken) => places.Changes.SubscribeAsync(() =>
     {
-        while (true)
-        {
-            var seen = places.Changes.Count;
-            if (!ReferenceEquals(places.State, _followed))
-                Wake();
-            _followed = places.State;
-            await places.Changes.WaitAsync(seen, cancellationToken);
-        }
-    }
+        if (!ReferenceEquals(places.State, _followed))
+            Wake();
+        _followed = places.State;
+    }, cancellationToken);
 }

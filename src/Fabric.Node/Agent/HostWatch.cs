@@ -26,9 +26,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows,
         hostNetwork.Changed += _addresses.Wake;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync([_addresses.RunAsync(term.Token), _servers.RunAsync(term.Token), _tracker.RunAsync(term.Token)], term);
-            cancellationToken.ThrowIfCancellationRequested();
+            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _servers.RunAsync(term), _tracker.RunAsync(term)], cancellationToken);
         }
         finally
         {

@@ -118,13 +118,11 @@ public sealed class ClusterLink(
                 await follower.SnapshotStoredAsync(stored);
         };
         here.Networks.Connect(Operations, _networks);
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync(
+        await TaskGroup.RunAsync(term =>
             [
-                .. _followers.Select(f => f.RunAsync(context, term.Token)),
-                _networkMeshes.RunAsync(term.Token), _part.RunAsync(term.Token), level.RunAsync(term.Token),
-            ], term);
-        cancellationToken.ThrowIfCancellationRequested();
+                .. _followers.Select(f => f.RunAsync(context, term)),
+                _networkMeshes.RunAsync(term), _part.RunAsync(term), level.RunAsync(term),
+            ], cancellationToken);
     }
 
     /// <summary>Without the store, the journal says what was final when the node last knew.</summary>

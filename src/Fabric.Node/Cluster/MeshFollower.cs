@@ -33,12 +33,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// </summary>
     public bool IsCarriedOut => State is { } state && IsDone(state);
 
-    public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
-    {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([base.RunAsync(context, term.Token), LookAgainAsync(context.Time, term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
+    public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(term => [base.RunAsync(context, term), LookAgainAsync(context.Time, term)], cancellationToken);
 
     /// <summary>
     /// Repeats commands to tunnels that had no effect. They are sent without waiting for an answer: the journal may have refused the event, or the

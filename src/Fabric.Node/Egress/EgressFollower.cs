@@ -51,23 +51,12 @@ public sealed class EgressFollower(
         fold.Changed += _wake.Set;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync([pods.RunAsync(_wake.Set, term.Token), FollowAsync(term.Token), KeepAsync(term.Token)], term);
-            cancellationToken.ThrowIfCancellationRequested();
+            await TaskGroup.RunAsync(
+                term => [pods.RunAsync(_wake.Set, term), cluster.Changes.SubscribeAsync(_wake.Set, term), KeepAsync(term)], cancellationToken);
         }
         finally
         {
             fold.Changed -= _wake.Set;
-        }
-    }
-
-    private async Task FollowAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = cluster.Changes.Count;
-            _wake.Set();
-            await cluster.Changes.WaitAsync(seen, cancellationToken);
         }
     }
 

@@ -53,10 +53,8 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         known.Changed += Tell;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             await TaskGroup.RunAsync(
-                [FollowNamespacesAsync(term.Token), TellAsync(_namespaces.Changed, changed, term.Token), AskAsync(changed, term.Token)], term);
-            cancellationToken.ThrowIfCancellationRequested();
+                term => [FollowNamespacesAsync(term), _namespaces.Changed.SubscribeAsync(changed, term), AskAsync(changed, term)], cancellationToken);
         }
         finally
         {
@@ -122,16 +120,6 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
             return PodNote.Without(pod);
-        }
-    }
-
-    private static async Task TellAsync(ChangeSignal signal, Action changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = signal.Count;
-            changed();
-            await signal.WaitAsync(seen, cancellationToken);
         }
     }
 }

@@ -63,24 +63,13 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     public async Task<string?> ObjectUidAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var seen = _own.Changed.Count;
-            if (Fault is not null)
-                return null;
-            if (_own.Current is { } current)
-                return current.Metadata.Uid;
-            await _own.Changed.WaitAsync(seen, cancellationToken);
-        }
+        await _own.Changed.UntilAsync(() => Fault is not null || _own.Current is not null, cancellationToken);
+        return Fault is null ? _own.Current!.Metadata.Uid : null;
     }
 
     public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _log.Warn);
 
     /// <summary>Follows the API's objects until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([_own.RunAsync(term.Token), _pods.RunAsync(term.Token), _events.RunAsync(term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(term => [_own.RunAsync(term), _pods.RunAsync(term), _events.RunAsync(term)], cancellationToken);
 }

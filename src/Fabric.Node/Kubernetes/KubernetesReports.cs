@@ -19,13 +19,11 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var options = node.Options;
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync(
+        await TaskGroup.RunAsync(term =>
         [
-            new NodeObjectKeeper(api, link.Own, options.NodeName, options.StartupTaint, readiness, time, log).RunAsync(term.Token),
-            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term.Token),
-            new InterfaceNotes(api, link.Pods, state, time, log).RunAsync(term.Token),
-        ], term);
-        cancellationToken.ThrowIfCancellationRequested();
+            new NodeObjectKeeper(api, link.Own, options.NodeName, options.StartupTaint, readiness, time, log).RunAsync(term),
+            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term),
+            new InterfaceNotes(api, link.Pods, state, time, log).RunAsync(term),
+        ], cancellationToken);
     }
 }

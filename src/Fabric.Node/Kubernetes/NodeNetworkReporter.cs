@@ -35,12 +35,8 @@ public sealed class NodeNetworkReporter(
     private string? _trouble;
 
     /// <summary>Keeps the object up to date until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([_stored.RunAsync(term.Token), ReportAsync(term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(term => [_stored.RunAsync(term), ReportAsync(term)], cancellationToken);
 
     private async Task ReportAsync(CancellationToken cancellationToken)
     {

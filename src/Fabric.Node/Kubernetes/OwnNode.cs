@@ -27,13 +27,8 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
     /// <summary>Waits until there is a Node object.</summary>
     public async Task<NodeObject> WaitAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var seen = Changed.Count;
-            if (Current is { } current)
-                return current;
-            await Changed.WaitAsync(seen, cancellationToken);
-        }
+        await Changed.UntilAsync(() => Current is not null, cancellationToken);
+        return Current!;
     }
 
     /// <summary>Follows it until cancelled.</summary>

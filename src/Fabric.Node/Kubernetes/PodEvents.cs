@@ -66,12 +66,8 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     }
 
     /// <summary>Writes until cancelled; what is not written then is lost.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([TakeAsync(term.Token), WriteAsync(term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(term => [TakeAsync(term), WriteAsync(term)], cancellationToken);
 
     private async Task TakeAsync(CancellationToken cancellationToken)
     {

@@ -180,13 +180,11 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
         _fold.Changed += _wake.Set;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync(
+            await TaskGroup.RunAsync(term =>
                 [
-                    _objects.RunAsync(_wake.Set, term.Token), _peers.RunAsync(term.Token), _faults.RunAsync(term.Token), _services.RunAsync(term.Token),
-                    WatchPodsAsync(term.Token), _admission.AskForUnknownAsync(_known, _wake.Set, term.Token), KeepAsync(term.Token),
-                ], term);
-            cancellationToken.ThrowIfCancellationRequested();
+                    _objects.RunAsync(_wake.Set, term), _peers.RunAsync(term), _faults.RunAsync(term), _services.RunAsync(term),
+                    _known.Synced.SubscribeAsync(_wake.Set, term), _admission.AskForUnknownAsync(_known, _wake.Set, term), KeepAsync(term),
+                ], cancellationToken);
         }
         finally
         {
@@ -202,16 +200,6 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
             // If the node has observed later changes than the fold knows, a release without policies has run since, and has kept nothing of them.
             State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= fold.State.Observed.GetValueOrDefault(stream) },
         };
-    }
-
-    private async Task WatchPodsAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = _known.Synced.Count;
-            _wake.Set();
-            await _known.Synced.WaitAsync(seen, cancellationToken);
-        }
     }
 
     private async Task KeepAsync(CancellationToken cancellationToken)

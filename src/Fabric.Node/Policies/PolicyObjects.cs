@@ -74,40 +74,23 @@ internal sealed class PolicyObjects
     /// <param name="changed">Called after each change, also of <see cref="HaveSynced"/> and <see cref="Fault"/>.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync(
+        await TaskGroup.RunAsync(term =>
             [
-                _policies.RunAsync(term.Token), _clusterPolicies.RunAsync(term.Token), _multiPolicies.RunAsync(term.Token), _namespaces.RunAsync(term.Token),
-                FollowAttachmentsAsync(term.Token),
+                _policies.RunAsync(term), _clusterPolicies.RunAsync(term), _multiPolicies.RunAsync(term), _namespaces.RunAsync(term),
+                FollowAttachmentsAsync(term),
                 .. new[] { _policies.Changed, _clusterPolicies.Changed, _multiPolicies.Changed, _attachments.Changed, _namespaces.Changed }
-                    .Select(s => TellAsync(s, changed, term.Token)),
-            ], term);
-        cancellationToken.ThrowIfCancellationRequested();
+                    .Select(s => s.SubscribeAsync(changed, term)),
+            ], cancellationToken);
     }
 
     /// <summary>Only MultiNetworkPolicies need them.</summary>
     private async Task FollowAttachmentsAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var seen = _multiPolicies.Changed.Count;
-            if (!_multiPolicies.Objects.IsEmpty)
-                await _attachments.RunAsync(cancellationToken);
-            await _multiPolicies.Changed.WaitAsync(seen, cancellationToken);
-        }
+        await _multiPolicies.Changed.UntilAsync(() => !_multiPolicies.Objects.IsEmpty, cancellationToken);
+        await _attachments.RunAsync(cancellationToken);
     }
 
     private static bool IsForbidden(KubernetesException? fault) => fault?.Fault == ApiFault.Forbidden;
-
-    private static async Task TellAsync(ChangeSignal signal, Action changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = signal.Count;
-            changed();
-            await signal.WaitAsync(seen, cancellationToken);
-        }
-    }
 }
 
 /// <summary>A policy as it was read, and which object that was.</summary>

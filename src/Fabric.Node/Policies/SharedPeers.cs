@@ -102,9 +102,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     {
         watched.IsWatching = false;
         watched.Changed = Heard;
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([watched.RunAsync(term.Token), ChooseAsync(term.Token), AskAsync(term.Token), StepAsync(term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
+        await TaskGroup.RunAsync(term => [watched.RunAsync(term), ChooseAsync(term), AskAsync(term), StepAsync(term)], cancellationToken);
     }
 
     /// <summary>Streams the members of the sets to another agent until cancelled. Call it on the event loop; lines are written there too.</summary>

@@ -97,16 +97,14 @@ internal sealed partial class WatchedPeers(
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync(
+        await TaskGroup.RunAsync(term =>
             [
-                WatchAsync(s => s.Scope is not null, Pods, isKnown => _knowsPods = isKnown, ForgetPod, term.Token),
-                WatchAsync(s => s.NodeLabels is not null, Nodes, isKnown => _knowsNodes = isKnown, ForgetNode, term.Token),
-                WatchAsync(IsOfEndpoints, Services, isKnown => _knowsServices = isKnown, key => Take(key, (ServicePorts?)null), term.Token),
-                WatchAsync(IsOfEndpoints, Endpoints, isKnown => _knowsEndpoints = isKnown, key => Take(key, (OutsideEndpoints?)null), term.Token),
-                WatchAsync(s => s == PeerSelector.ServiceAddresses, Addresses, isKnown => _knowsAddresses = isKnown, key => Take(key, []), term.Token),
-            ], term);
-        cancellationToken.ThrowIfCancellationRequested();
+                WatchAsync(s => s.Scope is not null, Pods, isKnown => _knowsPods = isKnown, ForgetPod, term),
+                WatchAsync(s => s.NodeLabels is not null, Nodes, isKnown => _knowsNodes = isKnown, ForgetNode, term),
+                WatchAsync(IsOfEndpoints, Services, isKnown => _knowsServices = isKnown, key => Take(key, (ServicePorts?)null), term),
+                WatchAsync(IsOfEndpoints, Endpoints, isKnown => _knowsEndpoints = isKnown, key => Take(key, (OutsideEndpoints?)null), term),
+                WatchAsync(s => s == PeerSelector.ServiceAddresses, Addresses, isKnown => _knowsAddresses = isKnown, key => Take(key, []), term),
+            ], cancellationToken);
     }
 
     /// <summary>Watches as long as a selector needs it. What it had learned is forgotten then, because it would grow old.</summary>
@@ -126,16 +124,7 @@ internal sealed partial class WatchedPeers(
                 forget(key);
         }
 
-        async Task UntilAsync(bool isNeeded, CancellationToken ended)
-        {
-            while (true)
-            {
-                var seen = _follows.Count;
-                if ((IsWatching && _followed.Any(s => needs(s))) == isNeeded)
-                    return;
-                await _follows.WaitAsync(seen, ended);
-            }
-        }
+        Task UntilAsync(bool isNeeded, CancellationToken ended) => _follows.UntilAsync(() => (IsWatching && _followed.Any(s => needs(s))) == isNeeded, ended);
 
         async Task KnowAsync(Informer<T, TKept> objects, CancellationToken ended)
         {

@@ -17,15 +17,7 @@ public sealed class SightingRecorder(AgentRemoting remoting, ChangeSignal change
     private ImmutableArray<AgentSighting> _before;
     private long _last;
 
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = changes.Count;
-            Compare(remoting.Read());
-            await changes.WaitAsync(seen, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => changes.SubscribeAsync(() => Compare(remoting.Read()), cancellationToken);
 
     /// <summary>What an agent sees when it has joined is no news, and what it does not see while it is no member none either.</summary>
     private void Compare(RemotingFacts facts)

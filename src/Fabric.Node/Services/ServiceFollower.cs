@@ -85,10 +85,11 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
         await using var _ = _journal;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            Task[] work = [FollowAsync(term.Token), KeepAsync(term.Token), RecordAsync(term.Token), _faults.RunAsync(term.Token)];
-            await TaskGroup.RunAsync(_options.Services == ServiceScope.All ? [.. work, _kubeProxy.RunAsync(term.Token)] : work, term);
-            cancellationToken.ThrowIfCancellationRequested();
+            await TaskGroup.RunAsync(term =>
+            [
+                FollowAsync(term), KeepAsync(term), RecordAsync(term), _faults.RunAsync(term),
+                .. _options.Services == ServiceScope.All ? [_kubeProxy.RunAsync(term)] : Array.Empty<Task>(),
+            ], cancellationToken);
         }
         finally
         {
@@ -102,11 +103,10 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
         await Task.WhenAny(_own.WaitAsync(cancellationToken), Task.Delay(ZoneWithin, _time, cancellationToken));
+        cancellationToken.ThrowIfCancellationRequested();
         while (true)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             var zone = ZoneOf(_own.Current);
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var services = _services = new NodeServices(_fold.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log.Warn, _jitter)
@@ -117,21 +117,11 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
             {
                 Told = (key, slice) => Heard("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
-            await TaskGroup.RunAsync(
+            await TaskGroup.RunAsync(term =>
             [
-                _objects.RunAsync(term.Token), WakeAsync(_objects.Changed, term.Token), _slices.RunAsync(term.Token), WakeAsync(_slices.Changed, term.Token),
-                UntilMovedAsync(zone, term.Token),
-            ], term);
-        }
-    }
-
-    private async Task UntilMovedAsync(string? zone, CancellationToken cancellationToken)
-    {
-        while (ZoneOf(_own.Current) == zone)
-        {
-            var seen = _own.Changed.Count;
-            if (ZoneOf(_own.Current) == zone)
-                await _own.Changed.WaitAsync(seen, cancellationToken);
+                _objects.RunAsync(term), _objects.Changed.SubscribeAsync(_wake.Set, term), _slices.RunAsync(term),
+                _slices.Changed.SubscribeAsync(_wake.Set, term), _own.Changed.UntilAsync(() => ZoneOf(_own.Current) != zone, term),
+            ], cancellationToken);
         }
     }
 
@@ -143,16 +133,6 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
             _reasons.Add($"{kind} {key} {(isNothing ? "serves nothing" : "changed")}");
         else
             _moreReasons++;
-    }
-
-    private async Task WakeAsync(ChangeSignal changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = changed.Count;
-            _wake.Set();
-            await changed.WaitAsync(seen, cancellationToken);
-        }
     }
 
     private async Task KeepAsync(CancellationToken cancellationToken)

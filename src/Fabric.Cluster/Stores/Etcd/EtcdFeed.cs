@@ -77,7 +77,7 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
         {
             try
             {
-                await WaitForWatchAsync(cancellationToken);
+                await _changed.UntilAsync(() => _watches.Count > 0, cancellationToken);
                 await ListenAsync(() => (failures, hasNewToken) = (0, false), cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -98,12 +98,6 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
                 await Quiet.Delay(Pause, time, cancellationToken);
             }
         }
-    }
-
-    private async Task WaitForWatchAsync(CancellationToken cancellationToken)
-    {
-        for (var seen = _changed.Count; _watches.Count == 0; seen = _changed.Count)
-            await _changed.WaitAsync(seen, cancellationToken);
     }
 
     /// <summary>One request, until nobody watches any more.</summary>

@@ -85,8 +85,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
         {
             try
             {
-                for (var seen = _changed.Count; _watches.Count == 0; seen = _changed.Count)
-                    await _changed.WaitAsync(seen, cancellationToken);
+                await _changed.UntilAsync(() => _watches.Count > 0, cancellationToken);
                 await ListenAsync(() => failures = 0, cancellationToken);
                 // This pause also follows a normal end, because a server may end each watch at once.
                 await Quiet.Delay(Pause, time, cancellationToken);

@@ -39,22 +39,11 @@ public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFo
         fold.Changed += Look;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync([configs.RunAsync(term.Token), ListenAsync(term.Token), FollowAsync(term.Token)], term);
+            await TaskGroup.RunAsync(term => [configs.RunAsync(term), configs.Changed.SubscribeAsync(wake.Set, term), FollowAsync(term)], cancellationToken);
         }
         finally
         {
             fold.Changed -= Look;
-        }
-
-        async Task ListenAsync(CancellationToken ended)
-        {
-            while (true)
-            {
-                var seen = configs.Changed.Count;
-                wake.Set();
-                await configs.Changed.WaitAsync(seen, ended);
-            }
         }
 
         async Task FollowAsync(CancellationToken ended)

@@ -35,19 +35,14 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
     public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
     [
         _chains.RunAsync(cancellationToken), FollowNetworksAsync(cancellationToken), FollowPodsAsync(cancellationToken),
-        .. _networks.Select(n => PassOnAsync(n.Changed, cancellationToken)),
+        .. _networks.Select(n => n.Changed.SubscribeAsync(Changed.Raise, cancellationToken)),
     ]);
 
     /// <summary>Every agent is here, and most clusters have no chain.</summary>
     private async Task FollowNetworksAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var seen = _chains.Changed.Count;
-            if (!_chains.Objects.IsEmpty)
-                await Task.WhenAll(_networks.Select(n => n.RunAsync(cancellationToken)));
-            await _chains.Changed.WaitAsync(seen, cancellationToken);
-        }
+        await _chains.Changed.UntilAsync(() => !_chains.Objects.IsEmpty, cancellationToken);
+        await Task.WhenAll(_networks.Select(n => n.RunAsync(cancellationToken)));
     }
 
     private async Task FollowPodsAsync(CancellationToken cancellationToken)
@@ -64,7 +59,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
                 {
                     var pods = new Informer<PodObject, PodSeen>(api, PodObject.Resource, query, PodSeen.Of, time, _ => { });
                     var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                    _pods[query] = (pods, end, Task.WhenAll(pods.RunAsync(end.Token), PassOnAsync(pods.Changed, end.Token)));
+                    _pods[query] = (pods, end, Task.WhenAll(pods.RunAsync(end.Token), pods.Changed.SubscribeAsync(Changed.Raise, end.Token)));
                 }
                 Changed.Raise();
                 await _chains.Changed.WaitAsync(seen, cancellationToken);
@@ -74,16 +69,6 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
         {
             foreach (var query in _pods.Keys.ToArray())
                 await EndAsync(query);
-        }
-    }
-
-    private async Task PassOnAsync(ChangeSignal changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = changed.Count;
-            Changed.Raise();
-            await changed.WaitAsync(seen, cancellationToken);
         }
     }
 

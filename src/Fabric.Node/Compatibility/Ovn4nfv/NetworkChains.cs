@@ -48,12 +48,11 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         fold.Changed += Look;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync(
+            await TaskGroup.RunAsync(term =>
             [
-                _chains.RunAsync(term.Token), FollowNamespacesAsync(term.Token), WakeAsync(_chains.Changed, term.Token),
-                WakeAsync(_namespaces.Changed, term.Token), WakeAsync(pods.Synced, term.Token), FollowAsync(term.Token),
-            ], term);
+                _chains.RunAsync(term), FollowNamespacesAsync(term), _chains.Changed.SubscribeAsync(_wake.Set, term),
+                _namespaces.Changed.SubscribeAsync(_wake.Set, term), pods.Synced.SubscribeAsync(_wake.Set, term), FollowAsync(term),
+            ], cancellationToken);
         }
         finally
         {
@@ -74,26 +73,11 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         }
     }
 
-    private async Task WakeAsync(ChangeSignal changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = changed.Count;
-            _wake.Set();
-            await changed.WaitAsync(seen, cancellationToken);
-        }
-    }
-
     /// <summary>Few clusters have chains that choose pods by the labels of their namespaces. All others are spared the watch.</summary>
     private async Task FollowNamespacesAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var seen = _chains.Changed.Count;
-            if (_chains.Look()?.Any(HasUsers) == true)
-                await _namespaces.RunAsync(cancellationToken);
-            await _chains.Changed.WaitAsync(seen, cancellationToken);
-        }
+        await _chains.Changed.UntilAsync(() => _chains.Look()?.Any(HasUsers) == true, cancellationToken);
+        await _namespaces.RunAsync(cancellationToken);
     }
 
     private static bool HasUsers((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>

@@ -68,9 +68,10 @@ public sealed class ProviderNetworks : IAgentPart
         _fold.Changed += Look;
         try
         {
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            await TaskGroup.RunAsync(
-                [_objects.RunAsync(term.Token), WakeAsync(_objects.Changed, term.Token), WakeAsync(_own.Changed, term.Token), FollowAsync(term.Token)], term);
+            await TaskGroup.RunAsync(term =>
+            [
+                _objects.RunAsync(term), _objects.Changed.SubscribeAsync(_wake.Set, term), _own.Changed.SubscribeAsync(_wake.Set, term), FollowAsync(term),
+            ], cancellationToken);
         }
         finally
         {
@@ -87,16 +88,6 @@ public sealed class ProviderNetworks : IAgentPart
                 if (_objects.HasSynced && _own.Current is { } own)
                     await TryLookAsync(own, ended);
             }
-        }
-    }
-
-    private async Task WakeAsync(ChangeSignal changed, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = changed.Count;
-            _wake.Set();
-            await changed.WaitAsync(seen, cancellationToken);
         }
     }
 

@@ -19,18 +19,6 @@ internal sealed class BridgeMarking(
         var bridges = new BridgeWatch(options.OvsDb, time, log);
         var marker = new BridgeMarker(api, options.NodeName, resources, () => own.Current, () => bridges.Names, time, log);
         bridges.Changed = marker.Wake;
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await TaskGroup.RunAsync([bridges.RunAsync(term.Token), marker.RunAsync(term.Token), WakeAsync(marker, term.Token)], term);
-        cancellationToken.ThrowIfCancellationRequested();
-    }
-
-    private async Task WakeAsync(BridgeMarker marker, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var seen = own.Changed.Count;
-            marker.Wake();
-            await own.Changed.WaitAsync(seen, cancellationToken);
-        }
+        await TaskGroup.RunAsync(term => [bridges.RunAsync(term), marker.RunAsync(term), own.Changed.SubscribeAsync(marker.Wake, term)], cancellationToken);
     }
 }
