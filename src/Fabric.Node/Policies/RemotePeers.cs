@@ -51,23 +51,9 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
     }
 
     /// <summary>Gives each line as soon as it is whole.</summary>
-    private sealed class LineStream(Action<byte[]> take) : Stream
+    private sealed class LineStream(Action<byte[]> take) : WriteOnlyStream
     {
         private readonly ArrayBufferWriter<byte> _begun = new();
-
-        public override bool CanRead => false;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => true;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
 
         public override void Write(ReadOnlySpan<byte> buffer)
         {
@@ -81,8 +67,6 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
             _begun.Write(buffer);
         }
 
-        public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
         {
             Write(buffer.Span);
@@ -92,11 +76,5 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         public override void Flush()
         {
         }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }
