@@ -63,7 +63,7 @@ internal static class MeshBenchmark
         if (end < 0)
             return false;
         var start = flow.LastIndexOf(':', end) + 1;
-        return IpAddress.TryParse(flow[start..end], CultureInfo.InvariantCulture, out var vtep)
+        return IpAddress.TryParse(flow.AsSpan()[start..end], CultureInfo.InvariantCulture, out var vtep)
             && vtep.ToString().StartsWith(generation == 0 ? "198.18." : "198.19.", StringComparison.Ordinal);
     }
 }

@@ -20,7 +20,7 @@ internal static class FlowCauses
         foreach (var (id, text) in await journal.ReadTextsAsync(unknown, cancellationToken))
         {
             if (text.StartsWith(CauseSet.Prefix, StringComparison.Ordinal)
-                && PersistenceId.TryParse(text[CauseSet.Prefix.Length..], null, out var owner))
+                && PersistenceId.TryParse(text.AsSpan(CauseSet.Prefix.Length), null, out var owner))
                 owners[(ulong)id] = owner;
         }
         return owners;

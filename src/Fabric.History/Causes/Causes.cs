@@ -61,7 +61,7 @@ public sealed class Causes(NodeHistory history)
         }
         var texts = await history.Journal.ReadTextsAsync([id], cancellationToken);
         return texts.TryGetValue(id, out var text) && text.StartsWith(CauseSet.Prefix, StringComparison.Ordinal)
-            && PersistenceId.TryParse(text[CauseSet.Prefix.Length..], null, out var owner) ? owner : null;
+            && PersistenceId.TryParse(text.AsSpan(CauseSet.Prefix.Length), null, out var owner) ? owner : null;
     }
 
     /// <summary>

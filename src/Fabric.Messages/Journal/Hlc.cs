@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -10,7 +9,7 @@ namespace Fabric.Messages;
 /// an effect before its cause, whatever the machines' clocks say (Kulkarni et al., Logical Physical Clocks, 2014).
 /// </remarks>
 [JsonConverter(typeof(ParsableJsonConverter<Hlc>))]
-public readonly record struct Hlc(ulong Bits) : IComparable<Hlc>, ISpanParsable<Hlc>
+public readonly record struct Hlc(ulong Bits) : IComparable<Hlc>, ITextValue<Hlc>
 {
     public Hlc(long unixMilliseconds, ushort counter) : this((ulong)unixMilliseconds << 16 | counter)
     {
@@ -35,13 +34,8 @@ public readonly record struct Hlc(ulong Bits) : IComparable<Hlc>, ISpanParsable<
 
     public static bool operator >=(Hlc left, Hlc right) => left.Bits >= right.Bits;
 
-    public static Hlc Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static Hlc Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not an HLC (MILLISECONDS.COUNTER)");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out Hlc result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out Hlc result)
     {

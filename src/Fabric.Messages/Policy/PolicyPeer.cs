@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -8,15 +7,10 @@ namespace Fabric.Messages;
 /// </summary>
 /// <param name="Port">Null: the rule says which ports.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PolicyPeer>))]
-public readonly record struct PolicyPeer(Cidr Block, PolicyPort? Port = null) : IComparable<PolicyPeer>, ISpanParsable<PolicyPeer>
+public readonly record struct PolicyPeer(Cidr Block, PolicyPort? Port = null) : IComparable<PolicyPeer>, ITextValue<PolicyPeer>
 {
-    public static PolicyPeer Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static PolicyPeer Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not CIDR or CIDR PORT");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out PolicyPeer result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PolicyPeer result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -8,7 +7,7 @@ namespace Fabric.Messages;
 /// <param name="Protocol">The IP protocol: 6, 17 or 132.</param>
 /// <param name="First">0 with <paramref name="Last"/> 65535: every port.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PolicyPort>))]
-public readonly record struct PolicyPort(byte Protocol, ushort First, ushort Last) : IComparable<PolicyPort>, ISpanParsable<PolicyPort>
+public readonly record struct PolicyPort(byte Protocol, ushort First, ushort Last) : IComparable<PolicyPort>, ITextValue<PolicyPort>
 {
     public const byte Tcp = 6;
     public const byte Udp = 17;
@@ -26,13 +25,8 @@ public readonly record struct PolicyPort(byte Protocol, ushort First, ushort Las
 
     public bool Contains(byte protocol, ushort port) => protocol == Protocol && port >= First && port <= Last;
 
-    public static PolicyPort Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static PolicyPort Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not PROTOCOL, PROTOCOL/PORT or PROTOCOL/FIRST-LAST");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out PolicyPort result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PolicyPort result)
     {

@@ -1,22 +1,16 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>An address at which a Service is reached, written as <c>10.96.0.10</c>, <c>external 192.0.2.7</c> or <c>loadbalancer 192.0.2.8</c>.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<ServiceAddress>))]
-public readonly record struct ServiceAddress(IpAddress Address, ServiceAddressKind Kind = ServiceAddressKind.Cluster) : ISpanParsable<ServiceAddress>
+public readonly record struct ServiceAddress(IpAddress Address, ServiceAddressKind Kind = ServiceAddressKind.Cluster) : ITextValue<ServiceAddress>
 {
     private const string External = "external ";
     private const string LoadBalancer = "loadbalancer ";
 
-    public static ServiceAddress Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static ServiceAddress Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not ADDRESS, external ADDRESS or loadbalancer ADDRESS");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out ServiceAddress result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ServiceAddress result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -11,7 +10,7 @@ namespace Fabric.Messages;
 /// <remarks>A pod, also of the host's network, or an address outside of the cluster. It is never loopback, link-local or multicast.</remarks>
 [JsonConverter(typeof(ParsableJsonConverter<ServiceEndpoint>))]
 public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, EndpointUse Use = EndpointUse.Cluster)
-    : IComparable<ServiceEndpoint>, ISpanParsable<ServiceEndpoint>
+    : IComparable<ServiceEndpoint>, ITextValue<ServiceEndpoint>
 {
     private const string Local = " local";
     private const string OnlyLocal = " only-local";
@@ -26,14 +25,9 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
     /// <summary>It serves while it terminates, because no other endpoint is ready.</summary>
     public bool IsTerminating => (Use & EndpointUse.Terminating) != 0;
 
-    public static ServiceEndpoint Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static ServiceEndpoint Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => TryParse(s, provider, out var result)
         ? result
         : throw new FormatException($"'{s}' is not ADDRESS:PORT, followed by nothing, local or only-local, and terminating");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out ServiceEndpoint result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ServiceEndpoint result)
     {

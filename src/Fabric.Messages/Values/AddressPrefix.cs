@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -6,18 +5,13 @@ namespace Fabric.Messages;
 
 /// <summary>An interface's address with its prefix length, as CNI results and <c>ip addr</c> write it: 10.244.0.5/24.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<AddressPrefix>))]
-public readonly record struct AddressPrefix(IpAddress Address, int PrefixLength) : ISpanParsable<AddressPrefix>
+public readonly record struct AddressPrefix(IpAddress Address, int PrefixLength) : ITextValue<AddressPrefix>
 {
     /// <summary>The subnet that the address lies in.</summary>
     public Cidr Subnet => new(Address, PrefixLength);
 
-    public static AddressPrefix Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static AddressPrefix Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not ADDRESS/PREFIX");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out AddressPrefix result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out AddressPrefix result)
     {

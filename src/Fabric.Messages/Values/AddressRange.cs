@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -6,7 +5,7 @@ namespace Fabric.Messages;
 
 /// <summary>Addresses of one family from the first to the last, both included. Its text is <c>A-B</c>, or <c>A</c> for a single one.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<AddressRange>))]
-public readonly record struct AddressRange : IComparable<AddressRange>, ISpanParsable<AddressRange>
+public readonly record struct AddressRange : IComparable<AddressRange>, ITextValue<AddressRange>
 {
     /// <exception cref="ArgumentException">The last address comes before the first, or is of the other family.</exception>
     public AddressRange(IpAddress first, IpAddress last)
@@ -46,13 +45,8 @@ public readonly record struct AddressRange : IComparable<AddressRange>, ISpanPar
         yield return new AddressRange(first, Last);
     }
 
-    public static AddressRange Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static AddressRange Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a range of addresses (FIRST-LAST)");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out AddressRange result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out AddressRange result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -6,18 +5,13 @@ namespace Fabric.Messages;
 /// <summary>One pod interface: the container id and the interface's name in it (CNI SPEC 1.1, section 2).</summary>
 [JsonConverter(typeof(ParsableJsonConverter<AttachmentId>))]
 public readonly record struct AttachmentId(ContainerId Container, InterfaceName IfName)
-    : IComparable<AttachmentId>, IComparable, ISpanParsable<AttachmentId>
+    : IComparable<AttachmentId>, IComparable, ITextValue<AttachmentId>
 {
     // Neither a container id nor an interface name can hold a slash.
     public override string ToString() => $"{Container}/{IfName}";
 
-    public static AttachmentId Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static AttachmentId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not CONTAINER/IFNAME");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out AttachmentId result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out AttachmentId result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -6,7 +5,7 @@ namespace Fabric.Messages;
 
 /// <summary>A block of addresses in prefix notation; the host bits of <see cref="Network"/> are always zero.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<Cidr>))]
-public readonly record struct Cidr : IComparable<Cidr>, IComparable, ISpanParsable<Cidr>
+public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<Cidr>
 {
     /// <summary>The block that contains <paramref name="address"/>: host bits are cleared.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The prefix is longer than the family's width.</exception>
@@ -54,14 +53,9 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ISpanParsab
         return new Cidr(At(offset), prefixLength);
     }
 
-    public static Cidr Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static Cidr Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => TryParse(s, provider, out var result)
         ? result
         : throw new FormatException($"'{s}' is not a CIDR (ADDRESS/PREFIX with the host bits zero)");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out Cidr result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     /// <summary>Accepts <c>ADDRESS/PREFIX</c>; host bits that are set make it invalid, since one of the two is a typing error.</summary>
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out Cidr result)

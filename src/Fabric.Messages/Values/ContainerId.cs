@@ -1,11 +1,10 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>A container id as CNI allows it: starts with a letter or digit, then letters, digits, _ . - (CNI SPEC 1.1, section 2).</summary>
 [JsonConverter(typeof(ParsableJsonConverter<ContainerId>))]
-public readonly record struct ContainerId : IComparable<ContainerId>, IComparable, ISpanParsable<ContainerId>
+public readonly record struct ContainerId : IComparable<ContainerId>, IComparable, ITextValue<ContainerId>
 {
     public ContainerId(string value)
     {
@@ -19,12 +18,7 @@ public readonly record struct ContainerId : IComparable<ContainerId>, IComparabl
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
     public static string? Fault(ReadOnlySpan<char> text) => TextRules.ContainerId(text);
 
-    public static ContainerId Parse(string s, IFormatProvider? provider = null) => new(s);
-
     public static ContainerId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out ContainerId result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ContainerId result)
     {

@@ -1,21 +1,15 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>Ties together everything that one request caused: events, driver calls, the CNI error's details.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<CorrelationId>))]
-public readonly record struct CorrelationId(string Value) : ISpanParsable<CorrelationId>
+public readonly record struct CorrelationId(string Value) : ITextValue<CorrelationId>
 {
     /// <summary>For everything that no request caused: what the agent finds and does of its own accord.</summary>
     public static CorrelationId None { get; } = new("-");
 
-    public static CorrelationId Parse(string s, IFormatProvider? provider = null) => new(s);
-
     public static CorrelationId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out CorrelationId result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out CorrelationId result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -9,7 +8,7 @@ namespace Fabric.Messages;
 /// node that holds the object's address.
 /// </summary>
 [JsonConverter(typeof(ParsableJsonConverter<EgressNumber>))]
-public readonly record struct EgressNumber : IComparable<EgressNumber>, IComparable, ISpanParsable<EgressNumber>
+public readonly record struct EgressNumber : IComparable<EgressNumber>, IComparable, ITextValue<EgressNumber>
 {
     public const ushort Min = 1;
 
@@ -28,13 +27,8 @@ public readonly record struct EgressNumber : IComparable<EgressNumber>, ICompara
     /// <summary>The tunnel's key of packets to the outside.</summary>
     public Vni Key => new(Vni.OfEgressAnswers.Value | Value);
 
-    public static EgressNumber Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static EgressNumber Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out EgressNumber result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out EgressNumber result)
     {

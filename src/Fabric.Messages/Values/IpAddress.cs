@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -10,7 +9,7 @@ namespace Fabric.Messages;
 /// <summary>An IPv4 or IPv6 address as a value: ordered, comparable, and printed as RFC 5952 asks.</summary>
 /// <remarks>IPv4 sorts before IPv6. Scope ids are not part of the value.</remarks>
 [JsonConverter(typeof(ParsableJsonConverter<IpAddress>))]
-public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>, IComparable, ISpanParsable<IpAddress>
+public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>, IComparable, ITextValue<IpAddress>
 {
     // Not a UInt128: how one is passed to a method may change with the runtime, so nothing that has one in it can be compiled ahead.
     private readonly ulong _high;
@@ -88,13 +87,8 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
         _ => (0, (1UL << count) - 1),
     };
 
-    public static IpAddress Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static IpAddress Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not an IP address");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out IpAddress result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out IpAddress result)
     {

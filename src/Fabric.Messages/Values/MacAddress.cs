@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net.NetworkInformation;
 using System.Text.Json.Serialization;
@@ -7,7 +6,7 @@ namespace Fabric.Messages;
 
 /// <summary>A 48-bit Ethernet address, printed as six lower-case octets with colons.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<MacAddress>))]
-public readonly record struct MacAddress : IComparable<MacAddress>, ISpanParsable<MacAddress>
+public readonly record struct MacAddress : IComparable<MacAddress>, ITextValue<MacAddress>
 {
     /// <param name="bits">The address as a number, the first octet in bits 40–47.</param>
     public MacAddress(ulong bits)
@@ -46,13 +45,8 @@ public readonly record struct MacAddress : IComparable<MacAddress>, ISpanParsabl
         return new MacAddress(bits);
     }
 
-    public static MacAddress Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static MacAddress Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a MAC address (aa:bb:cc:dd:ee:ff)");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out MacAddress result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out MacAddress result)
     {

@@ -1,11 +1,10 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>A CNI network's name: starts with a letter or digit, then letters, digits, _ . - (CNI SPEC 1.1, section 1).</summary>
 [JsonConverter(typeof(ParsableJsonConverter<NetworkName>))]
-public readonly record struct NetworkName : IComparable<NetworkName>, IComparable, ISpanParsable<NetworkName>
+public readonly record struct NetworkName : IComparable<NetworkName>, IComparable, ITextValue<NetworkName>
 {
     public NetworkName(string value)
     {
@@ -19,12 +18,7 @@ public readonly record struct NetworkName : IComparable<NetworkName>, IComparabl
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
     public static string? Fault(ReadOnlySpan<char> text) => TextRules.CniName("network name", text);
 
-    public static NetworkName Parse(string s, IFormatProvider? provider = null) => new(s);
-
     public static NetworkName Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out NetworkName result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out NetworkName result)
     {

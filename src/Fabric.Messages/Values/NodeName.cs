@@ -1,11 +1,10 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>A node's name: a DNS subdomain as Kubernetes asks of node names (RFC 1123), at most 253 characters.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<NodeName>))]
-public readonly record struct NodeName : IComparable<NodeName>, IComparable, ISpanParsable<NodeName>
+public readonly record struct NodeName : IComparable<NodeName>, IComparable, ITextValue<NodeName>
 {
     public NodeName(string value)
     {
@@ -19,12 +18,7 @@ public readonly record struct NodeName : IComparable<NodeName>, IComparable, ISp
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
     public static string? Fault(ReadOnlySpan<char> text) => TextRules.DnsSubdomain("node name", text);
 
-    public static NodeName Parse(string s, IFormatProvider? provider = null) => new(s);
-
     public static NodeName Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out NodeName result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out NodeName result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -8,7 +7,7 @@ namespace Fabric.Messages;
 /// An OpenFlow port number that Fabric requests. Open vSwitch itself assigns numbers from 32768 on, so Fabric never requests those.
 /// </summary>
 [JsonConverter(typeof(ParsableJsonConverter<OfPort>))]
-public readonly record struct OfPort : IComparable<OfPort>, IComparable, ISpanParsable<OfPort>
+public readonly record struct OfPort : IComparable<OfPort>, IComparable, ITextValue<OfPort>
 {
     public const ushort Min = 1;
     public const ushort Max = 32767;
@@ -22,13 +21,8 @@ public readonly record struct OfPort : IComparable<OfPort>, IComparable, ISpanPa
 
     public ushort Value { get; }
 
-    public static OfPort Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static OfPort Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out OfPort result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out OfPort result)
     {

@@ -1,11 +1,10 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
 /// <summary>The identity of one entity and of its stream in the journal: <c>kind/key</c>, for example <c>tunnel/node-b</c>.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<PersistenceId>))]
-public readonly record struct PersistenceId : IComparable<PersistenceId>, IComparable, ISpanParsable<PersistenceId>
+public readonly record struct PersistenceId : IComparable<PersistenceId>, IComparable, ITextValue<PersistenceId>
 {
     public PersistenceId(string kind, string key)
     {
@@ -24,13 +23,8 @@ public readonly record struct PersistenceId : IComparable<PersistenceId>, ICompa
 
     public string Key => Value[(Value.IndexOf('/') + 1)..];
 
-    public static PersistenceId Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static PersistenceId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a persistence id (KIND/KEY)");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out PersistenceId result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PersistenceId result)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -6,7 +5,7 @@ namespace Fabric.Messages;
 
 /// <summary>A virtual network's identifier on the wire: 24 bits (RFC 7348, section 5; RFC 8926, section 3.4). 0 is not used.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<Vni>))]
-public readonly record struct Vni : IComparable<Vni>, IComparable, ISpanParsable<Vni>
+public readonly record struct Vni : IComparable<Vni>, IComparable, ITextValue<Vni>
 {
     public const uint Min = 1;
     public const uint Max = 0xFF_FFFF;
@@ -32,13 +31,8 @@ public readonly record struct Vni : IComparable<Vni>, IComparable, ISpanParsable
     /// <summary>Whether it is reserved for packets of pods that leave the cluster on another node, and for their answers.</summary>
     public bool IsOfEgress => (Value & ~(uint)EgressNumber.Max) == OfEgressAnswers.Value;
 
-    public static Vni Parse(string s, IFormatProvider? provider = null) => Parse(s.AsSpan(), provider);
-
     public static Vni Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");
-
-    public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out Vni result) =>
-        TryParse(s.AsSpan(), provider, out result);
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out Vni result)
     {

@@ -83,7 +83,7 @@ public static class Leaks
         {
             foreach (var field in flow.Split(',', ' ').Where(f => f.StartsWith("nw_dst=", StringComparison.Ordinal)))
             {
-                if (IpAddress.TryParse(field["nw_dst=".Length..], null, out var address) && block.Contains(address)
+                if (IpAddress.TryParse(field.AsSpan("nw_dst=".Length), null, out var address) && block.Contains(address)
                     && address.Bits - block.Network.Bits > 2)
                     found.Add(address);
             }

@@ -102,7 +102,7 @@ internal sealed class ApiJournals(ApiState api, string ns)
     private static Causation Cause(string text)
     {
         var space = text.IndexOf(' ');
-        return new Causation(PersistenceId.Parse(text[(space + 1)..]), long.Parse(text[..space], CultureInfo.InvariantCulture));
+        return new Causation(PersistenceId.Parse(text.AsSpan(space + 1)), long.Parse(text[..space], CultureInfo.InvariantCulture));
     }
 
     private static ObjectRef Object(string[] parts) => new(parts[0], parts[1], parts[2], parts[3], parts[4]);

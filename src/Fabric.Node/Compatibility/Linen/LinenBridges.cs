@@ -140,8 +140,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         from pair in row.ExternalIds
         where pair.Key.StartsWith(NeedKey, StringComparison.Ordinal)
         let need = LinenNeed.Parse(pair.Value)
-        where need is not null && AttachmentId.TryParse(pair.Key[NeedKey.Length..], CultureInfo.InvariantCulture, out _)
-        select (row.Name, AttachmentId.Parse(pair.Key[NeedKey.Length..], CultureInfo.InvariantCulture), need);
+        where need is not null && AttachmentId.TryParse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture, out _)
+        select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture), need);
 
     private static IEnumerable<PortRow> Made(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(MadeKey));
 
