@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
 using Fabric.Simulation;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Remoting;
 
 namespace Fabric.Bench;

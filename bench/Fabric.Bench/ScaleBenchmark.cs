@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Simulation;
 
 namespace Fabric.Bench;

@@ -1,4 +1,3 @@
-using Fabric.Actors;
 using Fabric.Contracts;
 
 namespace Fabric.Simulation;

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Fabric.Contracts;
 using Fabric.Messages;
 
 namespace Fabric.Cluster.Tests;

@@ -1,3 +1,4 @@
+using Fabric.Contracts;
 using Fabric.Messages;
 
 namespace Fabric.Cluster.Tests;

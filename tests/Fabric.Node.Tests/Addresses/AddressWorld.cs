@@ -3,6 +3,7 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Cluster.Tests;
+using Fabric.Contracts;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;

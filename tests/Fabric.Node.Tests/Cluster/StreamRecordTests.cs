@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;

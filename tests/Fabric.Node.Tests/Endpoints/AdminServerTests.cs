@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Base;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
-using Fabric.Actors;
+using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Fabric.Actors;
+using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Endpoints;

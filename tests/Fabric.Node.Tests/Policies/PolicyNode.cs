@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Fabric.Actors;
 using Fabric.Cluster.Tests;
+using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;

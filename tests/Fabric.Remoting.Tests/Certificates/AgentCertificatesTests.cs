@@ -1,6 +1,6 @@
 using System.Net;
 using Fabric.Actors;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Remoting.Tests;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Messages;
 using Microsoft.Extensions.Time.Testing;
 

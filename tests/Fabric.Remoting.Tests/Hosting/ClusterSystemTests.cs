@@ -2,7 +2,7 @@ using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch.SysMsg;
-using Fabric.Cluster;
+using Fabric.Contracts;
 
 namespace Fabric.Remoting.Tests;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Event;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting.Tests;

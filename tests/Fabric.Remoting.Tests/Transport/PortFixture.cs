@@ -1,5 +1,5 @@
 using Akka.Actor;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting.Tests;

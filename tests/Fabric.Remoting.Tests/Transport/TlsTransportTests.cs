@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using Fabric.Cluster;
+using Fabric.Contracts;
 using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting.Tests;

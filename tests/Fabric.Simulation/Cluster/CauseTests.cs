@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Contracts;
 using Fabric.Messages;
 
 namespace Fabric.Simulation;

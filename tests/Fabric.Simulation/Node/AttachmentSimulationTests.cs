@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.Contracts;
 
 /// <summary>
 /// A cluster store in memory: the reference implementation of the contract, and the simulation's store.

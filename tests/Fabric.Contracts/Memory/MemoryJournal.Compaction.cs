@@ -1,6 +1,7 @@
+using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Actors;
+namespace Fabric.Contracts;
 
 public sealed partial class MemoryJournal
 {

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Actors;
+namespace Fabric.Contracts;
 
 /// <summary>A node journal in memory: the reference implementation of the contract, and the simulation's disk.</summary>
 /// <remarks>
