@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -51,7 +52,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     }
 
     /// <param name="Subnet">Null in the default network, where each block has its own gateway and host identity.</param>
-    public sealed record State(Cidr? Cidr, Lending<IpAddress> Lending, NetworkSubnet? Subnet = null);
+    public sealed record State(Cidr? Cidr, [property: JsonPropertyName("lending")] Allocator<IpAddress> Allocator, NetworkSubnet? Subnet = null);
 
     public string Kind => PersistenceKind;
 
@@ -61,7 +62,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.AddressPoolState;
 
-    public State Initial { get; } = new(null, Lending<IpAddress>.Empty);
+    public State Initial { get; } = new(null, Allocator<IpAddress>.Empty);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
@@ -69,11 +70,11 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         Command.Open open => Decision.AcceptAndReply(new Reply.Opened(),
             new PoolEvent.PoolOpened(open.Cidr, open.Subnet is null ? ReservedAddresses : 0, open.Subnet)),
         Command.Close when state.Cidr is null => Decision.AcceptAndReply(new Reply.Closed()),
-        Command.Close when state.Lending.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesHeld,
-            $"{state.Lending.Held.Count} addresses of {state.Cidr} are held, the first by {state.Lending.Held.Keys.First()}"),
+        Command.Close when state.Allocator.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesHeld,
+            $"{state.Allocator.Held.Count} addresses of {state.Cidr} are held, the first by {state.Allocator.Held.Keys.First()}"),
         Command.Close close => Decision.AcceptAndReply(new Reply.Closed(), new PoolEvent.PoolClosed(state.Cidr.Value, close.Reason)),
         Command.Allocate allocate => Allocate(state, allocate, at),
-        Command.Release release when state.Lending.Held.TryGetValue(release.Attachment, out var address) =>
+        Command.Release release when state.Allocator.Held.TryGetValue(release.Attachment, out var address) =>
             Decision.AcceptAndReply(new Reply.Released(), new PoolEvent.AddressReleased(release.Attachment, address, at)),
         Command.Release => Decision.AcceptAndReply(new Reply.Released()),
         _ => throw new UnreachableException(command.ToString()),
@@ -83,8 +84,8 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     {
         PoolEvent.PoolOpened opened => state with { Cidr = opened.Cidr, Subnet = opened.Subnet },
         PoolEvent.PoolClosed => state with { Cidr = null },
-        PoolEvent.AddressAllocated taken => state with { Lending = state.Lending.Take(taken.Attachment, taken.Address) },
-        PoolEvent.AddressReleased back => state with { Lending = state.Lending.GiveBack(back.Attachment, back.Address, back.At) },
+        PoolEvent.AddressAllocated taken => state with { Allocator = state.Allocator.Take(taken.Attachment, taken.Address) },
+        PoolEvent.AddressReleased back => state with { Allocator = state.Allocator.GiveBack(back.Attachment, back.Address, back.At) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -96,7 +97,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     {
         if (state.Cidr is not { } cidr)
             return Decision.Reject(RejectionCode.PoolClosed, "this node has no pod CIDR yet");
-        if (state.Lending.Held.TryGetValue(command.Attachment, out var held))
+        if (state.Allocator.Held.TryGetValue(command.Attachment, out var held))
         {
             return command.Requested is { } other && other != held
                 ? Decision.Reject(RejectionCode.AddressDiffers, $"{command.Attachment} already holds {held}, not {other}")
@@ -104,10 +105,10 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         }
         if (command.Requested is { } requested)
             return AllocateRequested(state, cidr, command, requested, at);
-        if ((state.Subnet is { } subnet ? NextFit(state.Lending, cidr, subnet, at) : NextFit(state.Lending, cidr, at)) is { } next)
+        if ((state.Subnet is { } subnet ? NextFit(state.Allocator, cidr, subnet, at) : NextFit(state.Allocator, cidr, at)) is { } next)
             return Take(state, cidr, command.Attachment, next, endedRest: false);
         // Give an address that still rests rather than refuse the pod. The event says so.
-        return state.Lending.LongestRested(address => cidr.Contains(address) && !IsReserved(state, cidr, address)) is { } rested
+        return state.Allocator.LongestRested(address => cidr.Contains(address) && !IsReserved(state, cidr, address)) is { } rested
             ? Take(state, cidr, command.Attachment, rested, endedRest: true)
             : Decision.Reject(RejectionCode.PoolExhausted, $"all {cidr.Size - Unusable(state)} addresses of {cidr} are held");
     }
@@ -118,9 +119,9 @@ public sealed class AddressPool : IEntity<AddressPool.State>
             return Decision.Reject(RejectionCode.AddressOutside, $"{address} is not in this node's pod CIDR {cidr}");
         if (IsReserved(state, cidr, address))
             return Decision.Reject(RejectionCode.AddressReserved, $"{address} is reserved in {cidr}");
-        return state.Lending.Holders.TryGetValue(address, out var holder)
+        return state.Allocator.Holders.TryGetValue(address, out var holder)
             ? Decision.Reject(RejectionCode.AddressHeld, $"{address} is held by {holder}")
-            : Take(state, cidr, command.Attachment, address, endedRest: state.Lending.IsResting(address, at));
+            : Take(state, cidr, command.Attachment, address, endedRest: state.Allocator.IsResting(address, at));
     }
 
     private static Decision Take(State state, Cidr cidr, AttachmentId attachment, IpAddress address, bool endedRest) =>
@@ -158,14 +159,14 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         return cidr.Size > unusable ? cidr.Size - unusable : 0;
     }
 
-    private static IpAddress? NextFit(Lending<IpAddress> lending, Cidr cidr, NetworkSubnet subnet, DateTimeOffset at)
+    private static IpAddress? NextFit(Allocator<IpAddress> allocator, Cidr cidr, NetworkSubnet subnet, DateTimeOffset at)
     {
-        var start = lending.Last is { } last && cidr.Contains(last) ? (last.Bits - cidr.Network.Bits + 1) % cidr.Size : 0;
+        var start = allocator.Last is { } last && cidr.Contains(last) ? (last.Bits - cidr.Network.Bits + 1) % cidr.Size : 0;
         for (UInt128 i = 0; i < cidr.Size;)
         {
             var index = (start + i) % cidr.Size;
             var candidate = cidr.At(index);
-            if (!subnet.IsReserved(candidate) && !lending.IsHeld(candidate) && !lending.IsResting(candidate, at))
+            if (!subnet.IsReserved(candidate) && !allocator.IsHeld(candidate) && !allocator.IsResting(candidate, at))
                 return candidate;
             // Skip an excluded range as a whole: a search through an IPv6 block address by address would not end.
             i += subnet.Excluded.FirstOrDefault(e => e.Contains(candidate)) is { PrefixLength: > 0 } excluded
@@ -175,20 +176,20 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         return null;
     }
 
-    private static IpAddress? NextFit(Lending<IpAddress> lending, Cidr cidr, DateTimeOffset at)
+    private static IpAddress? NextFit(Allocator<IpAddress> allocator, Cidr cidr, DateTimeOffset at)
     {
         var usable = Usable(cidr);
         if (usable == 0)
             return null;
-        var start = lending.Last is { } last && cidr.Contains(last) && last.Bits - cidr.Network.Bits >= ReservedAddresses
+        var start = allocator.Last is { } last && cidr.Contains(last) && last.Bits - cidr.Network.Bits >= ReservedAddresses
             ? (last.Bits - cidr.Network.Bits - ReservedAddresses + 1) % usable
             : 0;
         // Only held and resting addresses are skipped, so this many tries are enough, even in a large IPv6 block.
-        var tries = UInt128.Min(usable, (UInt128)(lending.Holders.Count + lending.Resting.Count + 1));
+        var tries = UInt128.Min(usable, (UInt128)(allocator.Holders.Count + allocator.Resting.Count + 1));
         for (UInt128 i = 0; i < tries; i++)
         {
             var candidate = cidr.At(ReservedAddresses + (start + i) % usable);
-            if (!lending.IsHeld(candidate) && !lending.IsResting(candidate, at))
+            if (!allocator.IsHeld(candidate) && !allocator.IsResting(candidate, at))
                 return candidate;
         }
         return null;

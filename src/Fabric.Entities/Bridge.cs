@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -50,7 +51,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         public sealed record Freed : Reply;
     }
 
-    public sealed record State(BridgeEvent.BridgeConfigured? Configured, Lending<OfPort> Lending);
+    public sealed record State(BridgeEvent.BridgeConfigured? Configured, [property: JsonPropertyName("lending")] Allocator<OfPort> Allocator);
 
     public string Kind => PersistenceKind;
 
@@ -60,7 +61,7 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.BridgeState;
 
-    public State Initial { get; } = new(null, Lending<OfPort>.Empty);
+    public State Initial { get; } = new(null, Allocator<OfPort>.Empty);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
@@ -68,13 +69,13 @@ public sealed class Bridge : IEntity<Bridge.State>
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
             ? configured with { NodeAddresses = set.Addresses.IsEmpty ? null : set.Addresses }
             : null),
-        Command.TakeOfPort take when state.Lending.Held.TryGetValue(take.Attachment, out var held) =>
+        Command.TakeOfPort take when state.Allocator.Held.TryGetValue(take.Attachment, out var held) =>
             Decision.AcceptAndReply(new Reply.Taken(held)),
-        Command.TakeOfPort { Number: { } number } take => state.Lending.IsHeld(number)
-            ? Decision.Reject(RejectionCode.OfPortHeld, $"ofport {number} is held by {state.Lending.Holders[number]}")
-            : Give(take.Attachment, number, endedRest: state.Lending.IsResting(number, at)),
-        Command.TakeOfPort take => Take(state.Lending, take.Attachment, at),
-        Command.FreeOfPort free when state.Lending.Held.TryGetValue(free.Attachment, out var ofPort) =>
+        Command.TakeOfPort { Number: { } number } take => state.Allocator.IsHeld(number)
+            ? Decision.Reject(RejectionCode.OfPortHeld, $"ofport {number} is held by {state.Allocator.Holders[number]}")
+            : Give(take.Attachment, number, endedRest: state.Allocator.IsResting(number, at)),
+        Command.TakeOfPort take => Take(state.Allocator, take.Attachment, at),
+        Command.FreeOfPort free when state.Allocator.Held.TryGetValue(free.Attachment, out var ofPort) =>
             Decision.AcceptAndReply(new Reply.Freed(), new BridgeEvent.OfPortFreed(free.Attachment, ofPort, at)),
         Command.FreeOfPort => Decision.AcceptAndReply(new Reply.Freed()),
         _ => throw new UnreachableException(command.ToString()),
@@ -83,8 +84,8 @@ public sealed class Bridge : IEntity<Bridge.State>
     public State Evolve(State state, IEvent e) => e switch
     {
         BridgeEvent.BridgeConfigured configured => state with { Configured = configured },
-        BridgeEvent.OfPortTaken taken => state with { Lending = state.Lending.Take(taken.Attachment, taken.OfPort) },
-        BridgeEvent.OfPortFreed freed => state with { Lending = state.Lending.GiveBack(freed.Attachment, freed.OfPort, freed.At) },
+        BridgeEvent.OfPortTaken taken => state with { Allocator = state.Allocator.Take(taken.Attachment, taken.OfPort) },
+        BridgeEvent.OfPortFreed freed => state with { Allocator = state.Allocator.GiveBack(freed.Attachment, freed.OfPort, freed.At) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -96,17 +97,17 @@ public sealed class Bridge : IEntity<Bridge.State>
         ? Decision.AcceptAndReply(new Reply.Configured())
         : Decision.AcceptAndReply(new Reply.Configured(), wanted);
 
-    private static Decision Take(Lending<OfPort> lending, AttachmentId attachment, DateTimeOffset at)
+    private static Decision Take(Allocator<OfPort> allocator, AttachmentId attachment, DateTimeOffset at)
     {
         const int Usable = FirstPathOfPort - FirstPodOfPort;
-        var start = lending.Last is { } last ? last.Value - FirstPodOfPort + 1 : 0;
+        var start = allocator.Last is { } last ? last.Value - FirstPodOfPort + 1 : 0;
         for (var i = 0; i < Usable; i++)
         {
             var candidate = new OfPort((ushort)(FirstPodOfPort + (start + i) % Usable));
-            if (!lending.IsHeld(candidate) && !lending.IsResting(candidate, at))
+            if (!allocator.IsHeld(candidate) && !allocator.IsResting(candidate, at))
                 return Give(attachment, candidate, endedRest: false);
         }
-        return lending.LongestRested(static _ => true) is { } rested
+        return allocator.LongestRested(static _ => true) is { } rested
             ? Give(attachment, rested, endedRest: true)
             : Decision.Reject(RejectionCode.OfPortsExhausted, $"all {Usable} port numbers of the bridge are held");
     }

@@ -91,7 +91,7 @@ public sealed class JournalBundleTests
         var block = Assert.Single(now.PodCidrs);
         Assert.All(now.Ports.Values.SelectMany(p => p.Addresses), a => Assert.True(block.Contains(a.Address)));
         Assert.True(now.Bridge.Configured!.ClusterCidrs[0].Contains(block));
-        Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Lending.Held.Keys.Order());
+        Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Allocator.Held.Keys.Order());
         // The flow's cookie leads to the port by its other name, and the flow has that port's address.
         var web = now.Ports.Single(p => p.Value.Request!.Pod is not null);
         var text = Assert.Single(await there.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;

@@ -9,7 +9,7 @@ public sealed partial class FeatureTests
     private static readonly string[] Features = ["Policies", "Services", "Addresses", "Egress", "Compatibility", "OvsCni", "Fabric.Policy", "Fabric.Services"];
 
     [Theory]
-    [InlineData("Fabric.Datapath", "FlowPlan Reconciler FlowOrigins FlowSender FlowRefusal GatewayKeeper GatewayDevice GatewayPlan NodeFold")]
+    [InlineData("Fabric.Datapath", "FlowPlan Reconciler FlowOrigins FlowSender FlowRefusal GatewayReconciler GatewayDevice GatewayPlan NodeFold")]
     [InlineData("Fabric.Linux", "NodeRuleset")]
     [InlineData("Fabric.Entities", "NodeState")]
     [InlineData("Fabric.Cluster", "ClusterEntities SingletonWork SingletonHost SingletonTerm")]

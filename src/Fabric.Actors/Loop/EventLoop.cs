@@ -25,8 +25,6 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
         _thread.Start();
     }
 
-    public int Backlog => _queue.Count;
-
     public override void Post(SendOrPostCallback d, object? state)
     {
         try

@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>What the singletons' holder does with the leases of nodes that no longer renew them.</summary>
 /// <param name="heard">Null without a cluster of agents.</param>
-internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, LeaseObserver observer, NodeName self, HeardAgents? heard)
+internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, LeaseObserver observer, NodeName self, ReachableAgents? heard)
 {
     /// <summary>The shortest that all stores can write.</summary>
     private static readonly TimeSpan s_shortest = TimeSpan.FromSeconds(1);
@@ -36,7 +36,7 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Leas
         TimeSpan? next = null;
         if (heard is not { IsListening: true })
             return next;
-        var allowed = term.Settings.LeaseDuration > HeardAgents.SilenceAllowed ? term.Settings.LeaseDuration : HeardAgents.SilenceAllowed;
+        var allowed = term.Settings.LeaseDuration > ReachableAgents.SilenceAllowed ? term.Settings.LeaseDuration : ReachableAgents.SilenceAllowed;
         foreach (var (lease, liveness) in observer.Look())
         {
             if (lease.Duration <= term.Settings.LeaseDuration || liveness == LeaseLiveness.Expired

@@ -25,7 +25,7 @@ public sealed class NodeLease(
     private long _doubtful;
 
     /// <summary>Says when a long lease is enough; null: never.</summary>
-    public HeardAgents? Heard { get; init; }
+    public ReachableAgents? Heard { get; init; }
 
     /// <summary>What the lease says, from <see cref="AcquireAsync"/> on.</summary>
     public NodeLeaseRecord? Record { get; private set; }
@@ -107,7 +107,7 @@ public sealed class NodeLease(
         {
             while (true)
             {
-                held.Duration = Heard is { IsHeardHere: true } ? Longer(duration, HeardAgents.LeaseDuration) : duration;
+                held.Duration = Heard is { IsHeardHere: true } ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
                 Record = Record! with { Interfaces = _interfaces };
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;

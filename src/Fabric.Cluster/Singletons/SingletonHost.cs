@@ -24,7 +24,7 @@ namespace Fabric.Cluster;
 /// <param name="heard">Whose agents are heard of; null if none are.</param>
 public sealed class SingletonHost(IClusterStore store, ClusterSettings settings, SingletonLeaseRecord self, Func<EntityHost> actors,
     TimeProvider time, Action<string> report, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
-    SingletonPlacement? placement = null, HeardAgents? heard = null)
+    SingletonPlacement? placement = null, ReachableAgents? heard = null)
 {
     private bool? _wasFit;
     private string? _storeFault;

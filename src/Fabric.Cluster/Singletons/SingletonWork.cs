@@ -29,7 +29,7 @@ internal sealed class SingletonWork
     private bool _isOutdated = true;
 
     /// <param name="heard">Whose agents are heard of; null if none are.</param>
-    public SingletonWork(SingletonTerm term, IClusterStore store, SingletonLeaseRecord self, LeaseWatcher watcher, HeardAgents? heard,
+    public SingletonWork(SingletonTerm term, IClusterStore store, SingletonLeaseRecord self, LeaseWatcher watcher, ReachableAgents? heard,
         IEnumerable<SingletonControllerFactory> controllers)
     {
         (_term, _store, _watcher) = (term, store, watcher);

@@ -8,7 +8,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>Deletes the host's conntrack entries of addresses whose pods are gone, soon after the reply.</summary>
 /// <remarks>
-/// An address rests for a minute before it is given again (<see cref="Lending{T}"/>). Without this a UDP peer that goes on sending would
+/// An address rests for a minute before it is given again (<see cref="Allocator{T}"/>). Without this a UDP peer that goes on sending would
 /// keep its translation alive, and reach the address's next holder. Any thread.
 /// </remarks>
 internal sealed class ConnectionReaper : IDisposable

@@ -18,7 +18,7 @@ public static class Underlay
         : throw new AgentException("--underlay-address is not set, and there is neither an IPv4 nor an IPv6 default route to take it from");
 
     /// <summary>The source address of the IPv4 default route; without one, that of the IPv6 default route. No packet is sent.</summary>
-    public static IpAddress? FindDefaultAddress() => SourceTo(UnderlayWays.FarV4) ?? SourceTo(UnderlayWays.FarV6);
+    public static IpAddress? FindDefaultAddress() => SourceTo(PathMtu.FarV4) ?? SourceTo(PathMtu.FarV6);
 
     /// <summary>Of the addresses that a Node object names, those that are the tunnels' ends: the machine's own, one of each family, IPv4 first.</summary>
     public static ImmutableArray<IpAddress> Choose(IEnumerable<IpAddress> named, Func<IpAddress, bool> isOwn) =>
@@ -37,7 +37,7 @@ public static class Underlay
     public static UnderlayMtu Mtu(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
     {
         using var netlink = RouteNetlink.Open();
-        var ways = new UnderlayWays(netlink);
+        var ways = new PathMtu(netlink);
         UnderlayMtu[] each =
         [
             .. addresses.Select(a => ways.Mtu(a, HolderOf(a, netlink)
@@ -52,7 +52,7 @@ public static class Underlay
     public static bool NeedsSource(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
     {
         using var netlink = RouteNetlink.Open();
-        var ways = new UnderlayWays(netlink);
+        var ways = new PathMtu(netlink);
         return addresses.Any(a => ways.LeaveFromAnother(a, peers));
     }
 

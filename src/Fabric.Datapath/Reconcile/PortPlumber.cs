@@ -7,7 +7,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>Carries out what entities ask of kernel and Open vSwitch, and reports the outcome to them.</summary>
 /// <remarks>Lives on the event loop. Every call may come twice, and may find its work half done after a crash.</remarks>
 public sealed class PortPlumber(
-    IKernel kernel, Plumbing plumbing, PodLinkTurns links, Reconciler reconciler, GatewayKeeper gateway, Sandboxes sandboxes, IEntityHost host,
+    IKernel kernel, Plumbing plumbing, PodLinkTurns links, Reconciler reconciler, GatewayReconciler gateway, Sandboxes sandboxes, IEntityHost host,
     TimeProvider time, IPlumberObserver observer) : IPortDriver
 {
     private readonly MacFollower _macs = new(kernel, host, time, observer);
@@ -46,7 +46,7 @@ public sealed class PortPlumber(
         enter("bandwidth");
         // Open vSwitch removes every limit from a device that it opens, so it comes now.
         if (asked.Runtime.Bandwidth?.Ingress is not null)
-            await kernel.RepairLinksAsync([LinkKeeper.WantedOf(asked, made.HostIfIndex, made.HostMac)], until);
+            await kernel.RepairLinksAsync([LinkReconciler.WantedOf(asked, made.HostIfIndex, made.HostMac)], until);
         enter("host ports");
         if (!asked.Runtime.HostPorts.IsEmpty)
             await gateway.WhenSetAsync(until);

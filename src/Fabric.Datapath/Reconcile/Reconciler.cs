@@ -22,7 +22,7 @@ public sealed class Reconciler
     private readonly TimeProvider _time;
     private readonly IReconcileObserver _observer;
     private readonly ReconcileWaiters _waiters;
-    private readonly SwitchPatience _patience;
+    private readonly OvsOutageTimeout _patience;
     private readonly PodPorts _ports;
     private readonly ReconcileLog _log;
     private readonly FlowProgrammer _flows;
@@ -48,7 +48,7 @@ public sealed class Reconciler
         _observer = observer;
         _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(fold, ovs, this);
-        _patience = new SwitchPatience(time, Loop);
+        _patience = new OvsOutageTimeout(time, Loop);
         _ports = new PodPorts(ovs, Wanted);
         _connections = new ConnectionCleanup(ovs, plan, OnFlushed);
         _log = new ReconcileLog(fold, host, _detachedEarly, time, observer);

@@ -56,7 +56,7 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
     {
         foreach (var (pool, held) in state.Pools)
         {
-            foreach (var attachment in held.Lending.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
+            foreach (var attachment in held.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
             {
                 log.Warn($"{pool}: {attachment} holds an address but is not attached; the address is released");
                 host.Tell(pool, new AddressPool.Command.Release(attachment), CorrelationId.None, cause);
@@ -64,7 +64,7 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
         }
         if (state.Bridge.Configured is not { } bridge)
             return;
-        foreach (var attachment in state.Bridge.Lending.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
+        foreach (var attachment in state.Bridge.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
         {
             log.Warn($"bridge {bridge.Bridge}: {attachment} holds an ofport but is not attached; the ofport is released");
             host.Tell(Bridge.Id(bridge.Bridge), new Bridge.Command.FreeOfPort(attachment), CorrelationId.None, cause);

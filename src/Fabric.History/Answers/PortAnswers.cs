@@ -22,14 +22,14 @@ public static class PortAnswers
     private static PoolEntry Pool(
         StateAt at, PersistenceId id, AddressPool.State pool, IReadOnlyDictionary<AttachmentId, PortTimes> times)
     {
-        var lending = pool.Lending;
-        var resting = lending.Resting.Where(r => lending.IsResting(r.Key, at.At)).ToArray();
-        var used = lending.Holders.Select(h => new AddressEntry(
+        var allocator = pool.Allocator;
+        var resting = allocator.Resting.Where(r => allocator.IsResting(r.Key, at.At)).ToArray();
+        var used = allocator.Holders.Select(h => new AddressEntry(
             h.Key, "used", h.Value, at.State.Ports.GetValueOrDefault(h.Value)?.Request?.Pod,
             times.GetValueOrDefault(h.Value)?.AddressSince.TryGetValue(h.Key, out var since) == true ? since : null));
         var entries = used.Concat(resting.Select(r => new AddressEntry(r.Key, "resting", null, null, r.Value)));
-        var inBlock = lending.Holders.Keys.Concat(resting.Select(r => r.Key)).Count(a => pool.Cidr?.Contains(a) == true);
-        return new PoolEntry(id, pool.Cidr, lending.Holders.Count, Free(pool, inBlock), resting.Length,
+        var inBlock = allocator.Holders.Keys.Concat(resting.Select(r => r.Key)).Count(a => pool.Cidr?.Contains(a) == true);
+        return new PoolEntry(id, pool.Cidr, allocator.Holders.Count, Free(pool, inBlock), resting.Length,
             [.. entries.OrderBy(e => e.Address)]);
     }
 

@@ -39,10 +39,10 @@ public sealed class AddressCauses(NodeHistory history)
         }
         foreach (var (pool, state) in past.State.Pools)
         {
-            if (!state.Lending.IsResting(address, past.Moment.Time))
+            if (!state.Allocator.IsResting(address, past.Moment.Time))
                 continue;
             var released = await LastAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
-            found.Add(new AddressFinding($"{address} rests in {pool} until {Words(state.Lending.Resting[address] + Lending<IpAddress>.Rest)}: "
+            found.Add(new AddressFinding($"{address} rests in {pool} until {Words(state.Allocator.Resting[address] + Allocator<IpAddress>.Rest)}: "
                 + "no pod has it, and no pod gets it before then", await ChainAsync(released, cancellationToken)));
         }
         return found;
@@ -86,7 +86,7 @@ public sealed class AddressCauses(NodeHistory history)
         var found = new List<AddressFinding>();
         foreach (var (pool, state) in past.State.Pools.Where(p => p.Value.Cidr is { } cidr && cidr.Contains(address)))
         {
-            var text = state.Lending.Holders.TryGetValue(address, out var holder)
+            var text = state.Allocator.Holders.TryGetValue(address, out var holder)
                 ? $"{address} is held in {pool} for {holder}, which is not attached"
                 : state.Subnet?.IsReserved(address) == true
                     ? $"{address} is reserved in {state.Subnet}"

@@ -27,7 +27,7 @@ internal static class StateItems
 
     private static IEnumerable<StateItem> Addresses(NodeState state) =>
         from pool in state.Pools
-        from held in pool.Value.Lending.Holders
+        from held in pool.Value.Allocator.Holders
         let pod = state.Ports.GetValueOrDefault(held.Value)?.Request?.Pod
         select new StateItem("address", $"{pool.Key} {held.Key}", held.Key.ToString(),
             [("held by", pod?.ToString() ?? held.Value.ToString())], new ToldBy(Port.Id(held.Value)), pod);

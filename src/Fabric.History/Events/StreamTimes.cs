@@ -14,7 +14,7 @@ public sealed class StreamTimes(INodeJournal journal, EventCatalog catalog)
     public async Task<Dictionary<AttachmentId, PortTimes>> PortsAsync(NodeState state, CancellationToken cancellationToken)
     {
         var times = new Dictionary<AttachmentId, PortTimes>();
-        foreach (var attachment in state.Ports.Keys.Concat(state.Pools.Values.SelectMany(p => p.Lending.Held.Keys)).Distinct())
+        foreach (var attachment in state.Ports.Keys.Concat(state.Pools.Values.SelectMany(p => p.Allocator.Held.Keys)).Distinct())
             times[attachment] = await PortAsync(attachment, state.Ordering, cancellationToken);
         return times;
     }

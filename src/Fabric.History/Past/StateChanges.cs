@@ -43,7 +43,7 @@ public static class StateChanges
         return
         [
             .. Changed($"{pool}: block", was?.Cidr, now?.Cidr),
-            .. Counted($"{pool}: addresses held", was?.Lending.Held.Count ?? 0, now?.Lending.Held.Count ?? 0),
+            .. Counted($"{pool}: addresses held", was?.Allocator.Held.Count ?? 0, now?.Allocator.Held.Count ?? 0),
         ];
     }
 
@@ -52,7 +52,7 @@ public static class StateChanges
         .. ReferenceEquals(before.Bridge.Configured, after.Bridge.Configured)
             ? []
             : (string[])[$"bridge {after.Bridge.Configured?.Bridge} configured"],
-        .. Counted("ofports held", before.Bridge.Lending.Held.Count, after.Bridge.Lending.Held.Count),
+        .. Counted("ofports held", before.Bridge.Allocator.Held.Count, after.Bridge.Allocator.Held.Count),
     ];
 
     private static IEnumerable<string> Counted(string what, int was, int now) => was == now ? [] : [$"{what} {was} → {now}"];

@@ -114,7 +114,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         async Task WatchUnderlayAsync()
         {
             await underlay.RunAsync(() => VtepsOf(fold.State), term.Token);
-            services.GetRequiredService<PodCidrKeeper>().ComesBack = true;
+            services.GetRequiredService<PodCidrReconciler>().ComesBack = true;
             if (remoting is null || !node.Vteps.All(Underlay.IsOwn))
                 return;
             // Only the MTU has changed, and the others are still reached.

@@ -11,7 +11,7 @@ namespace Fabric.Node.Agent;
 /// <summary>Decides what STATUS and the readiness probe say: success whenever ADD can be served.</summary>
 /// <remarks>The cluster store and the peers do not count: a node that holds a pod CIDR serves without them.</remarks>
 public sealed class AgentReadiness(
-    NodeFold fold, Reconciler reconciler, GatewayKeeper gateway, ClusterStanding standing, StoreContact store, JournalHealth journal,
+    NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ClusterStanding standing, StoreContact store, JournalHealth journal,
     NodeParameters node)
 {
     /// <summary>Whether recovery has finished.</summary>
@@ -76,7 +76,7 @@ public sealed class AgentReadiness(
                 return NotAvailable($"pool {pool} is not open yet");
             var unusable = (UInt128)(AddressPool.ReservedAddresses + (cidr.IsV6 ? 0 : 1));
             // Count only addresses of this block: a pod may still hold one of an earlier block.
-            if ((UInt128)held.Lending.Holders.Keys.Count(cidr.Contains) + unusable >= cidr.Size)
+            if ((UInt128)held.Allocator.Holders.Keys.Count(cidr.Contains) + unusable >= cidr.Size)
                 return NotAvailable($"all addresses of {cidr} are held") with { IsFull = true };
         }
         return null;

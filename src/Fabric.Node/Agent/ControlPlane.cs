@@ -60,7 +60,7 @@ internal static class ControlPlane
         .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<Rebuild>()
         .AddSingleton<PortRecordReader>(s =>
             token => s.GetRequiredService<ISwitch>().ReadPortRecordsAsync(s.GetRequiredService<NodeOptions>().Bridge.Value, token))
-        .AddSingleton<StoreContact>().AddSingleton<ClusterStanding>().AddSingleton<PodCidrKeeper>().AddSingleton<AgentReadiness>()
+        .AddSingleton<StoreContact>().AddSingleton<ClusterStanding>().AddSingleton<PodCidrReconciler>().AddSingleton<AgentReadiness>()
         .AddSingleton(s =>
         {
             var underlay = s.Make<UnderlayWatch>();
@@ -123,12 +123,12 @@ internal static class ControlPlane
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
-            return new GatewayKeeper(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
+            return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
                 options.NoMasqueradeCidrs, options.ServiceCidrs, options.Datapath.NewHostFeatures(), s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<AgentLog>());
         })
-        .AddSingleton(s => s.Make<NetworkKeeper>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
-        .AddSingleton<LinkKeeper>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
+        .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
+        .AddSingleton<LinkReconciler>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
         .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 
@@ -149,7 +149,7 @@ internal static class ControlPlane
                 }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
             {
                 Placement = s.GetService<SingletonPlacement>(),
-                Heard = s.GetService<HeardAgents>(),
+                Heard = s.GetService<ReachableAgents>(),
             };
         })
         .AddSingletonController((s, term) => new VirtualNetworkController(term,

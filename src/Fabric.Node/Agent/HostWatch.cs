@@ -15,7 +15,7 @@ namespace Fabric.Node.Agent;
 internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows, Reconciler reconciler, HostNetworkWatch hostNetwork, OvsSwitch ovs,
     NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
 {
-    private readonly NodeAddressKeeper _addresses = new(LocalAddresses.Read, fold, host, time, log);
+    private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, log);
     private readonly ListeningPortScanner _servers = new(fold, flows, reconciler, ovs.CountFlowsAsync, ListeningPortScanner.Read, time);
     private readonly TrackerWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
 

@@ -17,7 +17,7 @@ namespace Fabric.Node.Agent;
 /// <remarks>Made and used on one event loop.</remarks>
 /// <param name="isBootConfirmed">If null, the journal alone decides; it can't tell whether an earlier agent of this boot died before the confirmation.</param>
 internal sealed class NodeCore(
-    NodeParameters node, NodeFold fold, NodeReconcilers reconcilers, JournalMaintenance journal, Rebuild rebuild, Recovery recovery, PodCidrKeeper podCidrs,
+    NodeParameters node, NodeFold fold, NodeReconcilers reconcilers, JournalMaintenance journal, Rebuild rebuild, Recovery recovery, PodCidrReconciler podCidrs,
     AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, AgentLog log, BootConfirmed? isBootConfirmed = null)
 {
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromSeconds(30);

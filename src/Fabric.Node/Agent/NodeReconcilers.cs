@@ -18,8 +18,8 @@ internal sealed class NodeReconcilers : IDriver
     private readonly TimeProvider _time;
     private readonly Func<CancellationToken, Task>[] _loops;
 
-    public NodeReconcilers(NodeFold fold, EntityHost host, IEnumerable<IPortDriver> drivers, Reconciler reconciler, GatewayKeeper gateway, LinkKeeper links,
-        HostNetworkWatch hostNetwork, NetworkKeeper networks, DetachWithoutJournal withoutJournal, TimeProvider time)
+    public NodeReconcilers(NodeFold fold, EntityHost host, IEnumerable<IPortDriver> drivers, Reconciler reconciler, GatewayReconciler gateway,
+        LinkReconciler links, HostNetworkWatch hostNetwork, NetworkReconciler networks, DetachWithoutJournal withoutJournal, TimeProvider time)
     {
         (_fold, _drivers, _time) = (fold, drivers, time);
         _loops = [reconciler.RunAsync, gateway.RunAsync, links.RunAsync, hostNetwork.RunAsync, networks.RunAsync, withoutJournal.RunAsync, KeepWarmAsync];

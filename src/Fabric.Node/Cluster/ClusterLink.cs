@@ -43,7 +43,7 @@ public sealed class ClusterLink(
     public SingletonPlacement? Placement { get; init; }
 
     /// <summary>Whose agents the cluster of agents hears of; null without it.</summary>
-    public HeardAgents? Heard { get; init; }
+    public ReachableAgents? Heard { get; init; }
 
     /// <summary>The cluster operations that this agent offers to operators.</summary>
     public ClusterOperations Operations => new(
@@ -183,7 +183,7 @@ public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> R
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record NodeInCluster(
-    EntityHost Host, NodeFold Fold, StoreContact Contact, ClusterStanding Standing, PodCidrKeeper PodCidrs, NetworkKeeper Networks);
+    EntityHost Host, NodeFold Fold, StoreContact Contact, ClusterStanding Standing, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>

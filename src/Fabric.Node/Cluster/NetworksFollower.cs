@@ -24,7 +24,7 @@ public sealed class NetworksFollower(NodeParameters node)
 
     protected override string? SubjectOf(IEvent e) => e is VirtualNetworkEvent.NetworkCreated created ? created.Network.Value : null;
 
-    // NetworkKeeper looks by itself, because most of its work follows from this node's pods.
+    // NetworkReconciler looks by itself, because most of its work follows from this node's pods.
     protected override Task ActAsync(VirtualNetworks.State state)
     {
         Changed?.Invoke();

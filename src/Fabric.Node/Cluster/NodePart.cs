@@ -28,7 +28,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     private string? _knownObjectUid;
 
     /// <summary>Whose agents the cluster of agents hears of; null without it.</summary>
-    public HeardAgents? Heard { get; init; }
+    public ReachableAgents? Heard { get; init; }
 
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 

@@ -8,7 +8,7 @@ namespace Fabric.Node.Cluster;
 
 /// <summary>Gives this node its own blocks and the cluster's CIDRs.</summary>
 /// <param name="confirmed">Called after the first adoption, once everything that the store knows of the blocks has been read.</param>
-public sealed class PodCidrFollower(NodeParameters node, PodCidrKeeper blocks, Action confirmed, AgentLog log)
+public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, AgentLog log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName))
 {
     private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;

@@ -11,7 +11,7 @@ namespace Fabric.Node.CniServer;
 /// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and asks the port entity.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class Attacher(
-    IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkKeeper networks, DelegatedAddresses delegated,
+    IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,
     PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps)
 {
     public async Task<(CniResult? Result, CniError? Error)> AttachAsync(
@@ -24,7 +24,7 @@ internal sealed class Attacher(
             return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",
                 $"at most {node.MtuBytes}, the fabric's own MTU: larger packets would be lost in the tunnels", request.Correlation));
         }
-        NetworkKeeper.Use? joined = null;
+        NetworkReconciler.Use? joined = null;
         if (request.Configuration.VirtualNetwork is { } network)
         {
             var (granted, failure) = await networks.UseAsync(
@@ -95,7 +95,7 @@ internal sealed class Attacher(
         return null;
     }
 
-    private static PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, CniSettings node, NetworkKeeper.Use? use)
+    private static PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, CniSettings node, NetworkReconciler.Use? use)
     {
         var attachment = request.Attachment!.Value;
         var configuration = request.Configuration;
@@ -109,7 +109,7 @@ internal sealed class Attacher(
             configuration.MtuBytes > 0 ? configuration.MtuBytes : node.MtuBytes,
             request.Args.Pod,
             Bridge.Id(node.Bridge),
-            use is not null ? NetworkKeeper.PoolsOf(use.Joined) : configuration.Ipam is null ? node.Pools : [],
+            use is not null ? NetworkReconciler.PoolsOf(use.Joined) : configuration.Ipam is null ? node.Pools : [],
             configuration.Ips,
             configuration.Ipam?.Type,
             [],
@@ -122,7 +122,7 @@ internal sealed class Attacher(
     }
 
     /// <summary>The gateway of the attachment's network; null if the network has no addresses of the family.</summary>
-    private static IpAddress? GatewayOf(Cidr destination, CniSettings node, NetworkKeeper.Use? use) => use is not null
+    private static IpAddress? GatewayOf(Cidr destination, CniSettings node, NetworkReconciler.Use? use) => use is not null
         ? use.Joined.Subnets.Where(s => s.Cidr.IsV6 == destination.IsV6).Select(s => (IpAddress?)s.Gateway).FirstOrDefault()
         : node.PodCidrs.Where(c => c.IsV6 == destination.IsV6).Select(c => (IpAddress?)c.At(1)).FirstOrDefault();
 }

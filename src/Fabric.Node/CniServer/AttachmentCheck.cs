@@ -9,7 +9,7 @@ namespace Fabric.Node.CniServer;
 
 /// <summary>Answers CHECK for an attachment on Fabric's bridge. Lives on the event loop.</summary>
 internal sealed class AttachmentCheck(
-    IEntityHost host, NodeFold fold, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkKeeper links, GatewayKeeper gateway, TimeProvider time)
+    IEntityHost host, NodeFold fold, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkReconciler links, GatewayReconciler gateway, TimeProvider time)
 {
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 

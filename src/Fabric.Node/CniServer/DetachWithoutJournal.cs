@@ -40,7 +40,7 @@ public sealed class DetachWithoutJournal(
             return;
         _pending[attachment] = correlation;
         reconciler.DetachEarly(attachment, correlation);
-        using var deadline = new CancellationTokenSource(reconciler.IsInStep ? RemoveWithin : SwitchPatience.Within, time);
+        using var deadline = new CancellationTokenSource(reconciler.IsInStep ? RemoveWithin : OvsOutageTimeout.Within, time);
         await reconciler.WhenGoneAsync(attachment, deadline.Token);
         using var sandbox = sandboxes.Borrow(attachment, port.Request!.Sandbox);
         await kernel.DetachAsync(port.Request, sandbox, cancellationToken);

@@ -39,7 +39,7 @@ internal sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWi
         var command = new Port.Command.Detach(request.Attachment!.Value, reason);
         // Ask even while Open vSwitch is away: an attachment that does not exist can be answered without it.
         if (!reconciler.IsInStep)
-            return Named(await host.AskPortAsync(request, command, SwitchPatience.Within));
+            return Named(await host.AskPortAsync(request, command, OvsOutageTimeout.Within));
         var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = ForwardAsync(host.AskPortAsync(request, command), end);
         using (reconciler.SwitchOverdue.Register(() => end.TrySetResult(new AskResult.Unavailable(SwitchAway))))

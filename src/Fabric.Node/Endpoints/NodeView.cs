@@ -11,7 +11,7 @@ namespace Fabric.Node.Endpoints;
 /// <param name="readiness">Whether ADD can be served.</param>
 /// <param name="sources">What features have to say.</param>
 /// <param name="remoting">Null if this agent takes no part in the cluster of agents.</param>
-internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler reconciler, GatewayKeeper gateway, ISwitch ovs, EntityHost host,
+internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
     Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IFactSource> sources, TimeProvider time, AgentRemoting? remoting = null)
     : INodeView
 {

@@ -24,7 +24,7 @@ public sealed class CniInstaller(
 
     private static readonly TimeSpan RetryEvery = TimeSpan.FromSeconds(10);
 
-    private readonly ConflistKeeper? _list = wanted.Configuration is { } path ? new ConflistKeeper(path, wanted.BinDir, socket, time, log) : null;
+    private readonly ConflistReconciler? _list = wanted.Configuration is { } path ? new ConflistReconciler(path, wanted.BinDir, socket, time, log) : null;
 
     private bool _isConfigured;
     private string? _fault;
@@ -87,7 +87,7 @@ public sealed class CniInstaller(
         return CheckEvery;
     }
 
-    private async Task ConfigureAsync(ConflistKeeper list)
+    private async Task ConfigureAsync(ConflistReconciler list)
     {
         if (await list.ChangedAsync() is { } content)
             Replace(list, content);
@@ -102,7 +102,7 @@ public sealed class CniInstaller(
     }
 
     /// <summary>Writes the list. If that undoes an edit, the log names it, and the edited file is kept under a name that runtimes ignore.</summary>
-    private void Replace(ConflistKeeper list, byte[] content)
+    private void Replace(ConflistReconciler list, byte[] content)
     {
         var exists = File.Exists(list.Path);
         var mode = exists ? File.GetUnixFileMode(list.Path) : AtomicFile.Readable;

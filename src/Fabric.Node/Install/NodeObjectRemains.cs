@@ -19,7 +19,7 @@ internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IE
         var api = _api ??= KubernetesApi.Open(place, time, Random.Shared.NextDouble);
         try
         {
-            if (await NodeObjectKeeper.RemoveAsync(api, node, cancellationToken))
+            if (await NodeObjectReconciler.RemoveAsync(api, node, cancellationToken))
                 report($"condition NetworkUnavailable of Node {node} removed");
             foreach (var feature in features)
                 await feature.CleanNodeAsync(api, node, cancellationToken);

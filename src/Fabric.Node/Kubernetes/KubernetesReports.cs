@@ -21,7 +21,7 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
         var options = node.Options;
         await TaskGroup.RunAsync(term =>
         [
-            new NodeObjectKeeper(api, link.Own, options.NodeName, options.StartupTaint, readiness, time, log).RunAsync(term),
+            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, time, log).RunAsync(term),
             new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term),
             new InterfaceNotes(api, link.Pods, state, time, log).RunAsync(term),
         ], cancellationToken);

@@ -19,7 +19,7 @@ namespace Fabric.Node.Remoting;
 /// <param name="placement">Is told which agents are fit to run the singletons.</param>
 /// <param name="heard">Is told whose agents are heard of.</param>
 /// <param name="changes">Is raised when <see cref="Read"/> would tell something new.</param>
-public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, HeardAgents heard, ChangeSignal changes,
+public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents heard, ChangeSignal changes,
     TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(5);

@@ -12,7 +12,7 @@ internal static class RemotingFeature
     /// <summary>This agent as one of an Akka cluster of agents, which says who lives and where the singletons are to run.</summary>
     public static IServiceCollection AddRemoting(this IServiceCollection services) => services
         .AddSingleton<SingletonPlacement>()
-        .AddSingleton<HeardAgents>()
+        .AddSingleton<ReachableAgents>()
         .AddSingleton(s =>
         {
             var (options, node) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<NodeParameters>());

@@ -24,9 +24,6 @@ namespace Fabric.Remoting;
 public sealed partial class AgentCluster(
     AgentClusterOptions options, IClusterStore store, AgentCertificates certificates, TimeProvider time, Action<string> report)
 {
-    /// <summary>The role of the members that decide who goes on after a cut. Singletons belong on them.</summary>
-    public const string ControlRole = MemberRoles.Control;
-
     /// <summary>Before a system that does not start, or a seat that another took first, is tried again.</summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 

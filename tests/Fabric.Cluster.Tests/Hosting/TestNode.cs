@@ -49,7 +49,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     public SingletonPlacement? Placement { get; init; }
 
     /// <summary>Null: nobody hears of any agent.</summary>
-    public HeardAgents? Heard { get; init; }
+    public ReachableAgents? Heard { get; init; }
 
     /// <summary>How often the node's lease was written.</summary>
     public int Renewals { get; private set; }

@@ -27,8 +27,8 @@ public sealed class UnderlayTests
         machine.Ip("address", "add", "10.1.0.1/24", "dev", "fabt-wire");
         machine.Ip("route", "add", "default", "via", "10.1.0.254");
 
-        Assert.Equal(new UnderlayWay(1400, "fabt-wire (MTU 1400)"), Mtu(machine, "10.9.0.1").Narrowest);
-        var toPeer = new UnderlayWay(1400, "fabt-wire (MTU 1400)");
+        Assert.Equal(new UnderlayPath(1400, "fabt-wire (MTU 1400)"), Mtu(machine, "10.9.0.1").Narrowest);
+        var toPeer = new UnderlayPath(1400, "fabt-wire (MTU 1400)");
         Assert.Equal(new UnderlayMtu(toPeer, toPeer, IsToPeers: true), Mtu(machine, "10.9.0.1", "10.20.0.1"));
     }
 
@@ -46,7 +46,7 @@ public sealed class UnderlayTests
         Assert.Equal((1300, 9000), (unknown.Narrowest.MtuBytes, unknown.Widest.MtuBytes));
         Assert.Equal(9000, Mtu(machine, "10.1.0.1", "10.1.0.2").Narrowest.MtuBytes);
         var far = Mtu(machine, "10.1.0.1", "10.1.0.2", "10.3.0.2");
-        Assert.Equal(new UnderlayWay(1450, "the route to 10.3.0.2/32 via 10.1.0.254 dev fabt-wire (MTU 1450)"), far.Narrowest);
+        Assert.Equal(new UnderlayPath(1450, "the route to 10.3.0.2/32 via 10.1.0.254 dev fabt-wire (MTU 1450)"), far.Narrowest);
         Assert.Equal(far.Narrowest, far.Widest);
     }
 

@@ -194,7 +194,7 @@ public sealed class AddressPoolTests
             Release($"p{i}");
             _pool.After(TimeSpan.FromSeconds(10));
         }
-        Assert.InRange(_pool.State.Lending.Resting.Count, 1, 6);
+        Assert.InRange(_pool.State.Allocator.Resting.Count, 1, 6);
     }
 
     [Fact]
@@ -219,18 +219,18 @@ public sealed class AddressPoolTests
 
     private static void CheckStep(EntitySpec<AddressPool.State> pool, Command command)
     {
-        var resting = pool.State.Lending.Resting;
+        var resting = pool.State.Allocator.Resting;
         var decision = pool.When(command);
-        var lending = pool.State.Lending;
-        Assert.Equal(lending.Held.Count, lending.Holders.Count);
-        foreach (var (holder, address) in lending.Held)
+        var allocator = pool.State.Allocator;
+        Assert.Equal(allocator.Held.Count, allocator.Holders.Count);
+        foreach (var (holder, address) in allocator.Held)
         {
-            Assert.Equal(holder, lending.Holders[address]);
+            Assert.Equal(holder, allocator.Holders[address]);
             Assert.InRange((int)(address.Bits - s_block.Network.Bits), 3, 6);
-            Assert.False(lending.Resting.ContainsKey(address));
+            Assert.False(allocator.Resting.ContainsKey(address));
         }
         if (decision is Decision.Accepted { Events: [PoolEvent.AddressAllocated taken] })
-            Assert.Equal(taken.EndedRest, resting.TryGetValue(taken.Address, out var since) && pool.Now - since < Lending<IpAddress>.Rest);
+            Assert.Equal(taken.EndedRest, resting.TryGetValue(taken.Address, out var since) && pool.Now - since < Allocator<IpAddress>.Rest);
         if (decision is Decision.Accepted accepted)
         {
             var repeated = Assert.IsType<Decision.Accepted>(pool.When(command));

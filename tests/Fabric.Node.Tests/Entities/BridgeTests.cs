@@ -97,9 +97,9 @@ public sealed class BridgeTests
                 var repeated = Assert.IsType<Decision.Accepted>(bridge.When(command));
                 Assert.Empty(repeated.Events);
                 Assert.Equal(reply, repeated.Reply);
-                var lending = bridge.State.Lending;
-                Assert.Equal(lending.Held.Count, lending.Held.Values.Distinct().Count());
-                Assert.Equal(lending.Held.OrderBy(h => h.Value).Select(h => h.Key), lending.Holders.Values);
+                var allocator = bridge.State.Allocator;
+                Assert.Equal(allocator.Held.Count, allocator.Held.Values.Distinct().Count());
+                Assert.Equal(allocator.Held.OrderBy(h => h.Value).Select(h => h.Key), allocator.Holders.Values);
             }
             bridge.StateSurvivesItsSnapshot();
         }).CheckSeeded();

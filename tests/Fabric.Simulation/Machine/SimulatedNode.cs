@@ -42,7 +42,7 @@ internal sealed class SimulatedNode : ICniExecutor
         Addresses = new SimulatedFloatingAddresses(run, Process, machine);
         Probe = new SimulatedProbe(run, Process, machine);
         Switch = new SimulatedSwitch(run, Process, machine);
-        Heard = new HeardAgents(Process.Time);
+        Heard = new ReachableAgents(Process.Time);
         _ = Process.Run(LiveAsync);
     }
 
@@ -62,7 +62,7 @@ internal sealed class SimulatedNode : ICniExecutor
     public SingletonPlacement Placement { get; } = new();
 
     /// <inheritdoc cref="Placement"/>
-    public HeardAgents Heard { get; }
+    public ReachableAgents Heard { get; }
 
     /// <inheritdoc cref="Placement"/>
     public bool IsAlone { get; set; }
@@ -183,7 +183,7 @@ internal sealed class SimulatedNode : ICniExecutor
         if (Cluster is not null)
             return;
         // The cluster's part where there is none: it assigns the node's blocks, once, and confirms them after a boot.
-        await services.GetRequiredService<PodCidrKeeper>().AdoptAsync(_machine.PodCidrs, CorrelationId.None, null);
+        await services.GetRequiredService<PodCidrReconciler>().AdoptAsync(_machine.PodCidrs, CorrelationId.None, null);
         Core!.Readiness.NeedsConfirmation = false;
     }
 

@@ -19,7 +19,7 @@ internal static class Ovn4nfvFeature
         {
             var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
             var networks = s.Make<ProviderNetworks>(options.NodeName, new UplinkPorts(() => ovs.IsConnected ? ovs.Database : null, options.Bridge.Value));
-            s.GetRequiredService<NetworkKeeper>().UplinkOf = networks.UplinkOf;
+            s.GetRequiredService<NetworkReconciler>().UplinkOf = networks.UplinkOf;
             return networks;
         })
         .AddSingleton<Func<INetworkObjects>>(s => () =>

@@ -17,7 +17,7 @@ namespace Fabric.Node.Compatibility.OvsCni;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="cache">Where ovs-cni looks for what it needs to know at a DEL; null: nowhere.</param>
 internal sealed class OvsPlugin(
-    IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkKeeper links, Func<CniSettings> settings,
+    IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
     BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, AgentLog log, OvsCache? cache = null)
     : IInterfacePlugin
 {

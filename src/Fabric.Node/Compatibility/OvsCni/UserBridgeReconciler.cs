@@ -12,7 +12,7 @@ namespace Fabric.Node.Compatibility.OvsCni;
 /// <summary>Keeps the pods' ports on bridges that are not Fabric's as their attachments need them.</summary>
 /// <remarks>
 /// Lives on the event loop. It acts when Open vSwitch's database reports a change, so it also repairs what a restart of Open vSwitch has lost. An
-/// event of the port says what was found. <see cref="LinkKeeper"/> does the same for the links. A port whose device is gone is not made again: its pod is
+/// event of the port says what was found. <see cref="LinkReconciler"/> does the same for the links. A port whose device is gone is not made again: its pod is
 /// gone, and somebody has cleaned up after it.
 /// </remarks>
 public sealed class UserBridgeReconciler : IAgentPart

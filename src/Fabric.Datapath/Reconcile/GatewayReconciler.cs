@@ -11,8 +11,8 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Repeats every minute, so that a deleted route comes back. A change of the state that does not concern the gateway, such
 /// as a pod's without host ports, causes no work.
 /// </remarks>
-public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded, ImmutableArray<Cidr> serviceCidrs,
-    IEnumerable<HostFeature> features, TimeProvider time, AgentLog log)
+public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded,
+    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostFeature> features, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 
@@ -89,7 +89,7 @@ public sealed class GatewayKeeper(IKernel kernel, NodeFold fold, Reconciler reco
             var pause = RepeatAfter;
             if (fold.State.Bridge.Configured is { } bridge && reconciler.IsInStep && !await PassAsync(bridge, cancellationToken))
                 pause = RetryAfter;
-            await using var timer = time.CreateTimer(static self => ((GatewayKeeper)self!).Repeat(), this, pause, Timeout.InfiniteTimeSpan);
+            await using var timer = time.CreateTimer(static self => ((GatewayReconciler)self!).Repeat(), this, pause, Timeout.InfiniteTimeSpan);
             await _wake.WaitAsync(cancellationToken);
         }
     }

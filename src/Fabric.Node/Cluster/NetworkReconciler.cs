@@ -18,7 +18,7 @@ namespace Fabric.Node.Cluster;
 /// journal, synced, then the cluster's stream. So after a crash at any point this node gives no address of a block that another node could have. The
 /// next look returns what the cluster still counts as this node's.
 /// </remarks>
-public sealed class NetworkKeeper(
+public sealed class NetworkReconciler(
     NodeParameters node, NodeFold fold, IEntityHost host, Func<long> lastOrdering, TimeProvider time, AgentLog log)
 {
     /// <summary>Keeps the node in the mesh while a pod is replaced by the next one.</summary>

@@ -10,7 +10,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>Keeps the journal's list of the node's own addresses equal to the kernel's, because isolated pods reach the node at each of them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="read">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
-public sealed class NodeAddressKeeper(Func<ImmutableArray<IpAddress>> read, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan AtLeastEvery = TimeSpan.FromMinutes(1);
 

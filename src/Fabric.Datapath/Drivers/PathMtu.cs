@@ -7,9 +7,9 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Drivers;
 
 /// <summary>Finds the ways that packets take from this node's addresses, by the kernel's routing.</summary>
-internal sealed class UnderlayWays(RouteNetlink netlink)
+internal sealed class PathMtu(RouteNetlink netlink)
 {
-    private static readonly UnderlayWay Ethernet = new(1500, "Ethernet, since no route leads out of this machine yet (MTU 1500)");
+    private static readonly UnderlayPath Ethernet = new(1500, "Ethernet, since no route leads out of this machine yet (MTU 1500)");
 
     private readonly Dictionary<int, Link> _links = netlink.ListLinks().ToDictionary(l => l.Index);
 
@@ -24,13 +24,13 @@ internal sealed class UnderlayWays(RouteNetlink netlink)
     /// <param name="holder">The interface that holds it.</param>
     public UnderlayMtu Mtu(IpAddress own, int holder, IEnumerable<IpAddress> peers)
     {
-        UnderlayWay[] known = [.. peers.Where(p => p.IsV6 == own.IsV6).Select(p => To(p.ToNet(), own)).OfType<UnderlayWay>()];
+        UnderlayPath[] known = [.. peers.Where(p => p.IsV6 == own.IsV6).Select(p => To(p.ToNet(), own)).OfType<UnderlayPath>()];
         if (known.MinBy(w => w.MtuBytes) is { } narrowest)
             return new UnderlayMtu(narrowest, narrowest, IsToPeers: true);
-        UnderlayWay[] likely = [.. new[] { To(own.IsV6 ? FarV6 : FarV4, own), Through(holder) }.OfType<UnderlayWay>()];
+        UnderlayPath[] likely = [.. new[] { To(own.IsV6 ? FarV6 : FarV4, own), Through(holder) }.OfType<UnderlayPath>()];
         // An address on lo without a default route means a routed network, where the way may lead through any neighbour.
         if (likely.Length == 0)
-            likely = [.. netlink.ListRoutes(own.ToNet().AddressFamily).Select(By).OfType<UnderlayWay>()];
+            likely = [.. netlink.ListRoutes(own.ToNet().AddressFamily).Select(By).OfType<UnderlayPath>()];
         return likely.Length == 0
             ? new UnderlayMtu(Ethernet, Ethernet, IsToPeers: false)
             : new UnderlayMtu(likely.MinBy(w => w.MtuBytes)!, likely.MaxBy(w => w.MtuBytes)!, IsToPeers: false);
@@ -55,7 +55,7 @@ internal sealed class UnderlayWays(RouteNetlink netlink)
         }
     }
 
-    private UnderlayWay? To(IPAddress destination, IpAddress own)
+    private UnderlayPath? To(IPAddress destination, IpAddress own)
     {
         try
         {
@@ -68,15 +68,15 @@ internal sealed class UnderlayWays(RouteNetlink netlink)
         }
     }
 
-    private UnderlayWay? By(Route route) =>
+    private UnderlayPath? By(Route route) =>
         route.Kind != RouteKind.Unicast || Through(route.LinkIndex) is not { } device ? null
-        : route.MtuBytes is { } mtu && mtu < device.MtuBytes ? new UnderlayWay(mtu, $"the route {Text(route)} (MTU {mtu})")
+        : route.MtuBytes is { } mtu && mtu < device.MtuBytes ? new UnderlayPath(mtu, $"the route {Text(route)} (MTU {mtu})")
         : device;
 
     /// <returns>Null for a device that leads to no other machine: the loopback device and the pods' gateway.</returns>
-    private UnderlayWay? Through(int device) =>
+    private UnderlayPath? Through(int device) =>
         _links.TryGetValue(device, out var link) && (link.Flags & LinkFlags.Loopback) == 0 && link.Name != GatewayShape.Device.Value
-            ? new UnderlayWay(link.MtuBytes, $"{link.Name} (MTU {link.MtuBytes})")
+            ? new UnderlayPath(link.MtuBytes, $"{link.Name} (MTU {link.MtuBytes})")
             : null;
 
     private string Text(Route route) =>
@@ -85,10 +85,10 @@ internal sealed class UnderlayWays(RouteNetlink netlink)
 
 /// <summary>A device or route by which packets leave the underlay address.</summary>
 /// <param name="Name">For the operator: <c>eth0 (MTU 1500)</c>.</param>
-public sealed record UnderlayWay(int MtuBytes, string Name);
+public sealed record UnderlayPath(int MtuBytes, string Name);
 
 /// <summary>How large the packets between this node and its peers may be.</summary>
 /// <param name="Narrowest">A packet that fits here fits on every way to the peers.</param>
 /// <param name="Widest">A packet that does not fit here fits on none. Once a peer is known, this is the same as the narrowest.</param>
 /// <param name="IsToPeers">Whether these ways lead to known peers, and not only to possible ones.</param>
-public sealed record UnderlayMtu(UnderlayWay Narrowest, UnderlayWay Widest, bool IsToPeers);
+public sealed record UnderlayMtu(UnderlayPath Narrowest, UnderlayPath Widest, bool IsToPeers);

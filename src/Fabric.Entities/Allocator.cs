@@ -9,7 +9,7 @@ namespace Fabric.Entities;
 /// last holder (neighbour entries, connections, packets under way) has gone before the next one gets the number
 /// (docs/architecture.md, address reuse).
 /// </remarks>
-public sealed record Lending<T>(
+public sealed record Allocator<T>(
     ImmutableSortedDictionary<AttachmentId, T> Held,
     ImmutableSortedDictionary<T, AttachmentId> Holders,
     ImmutableSortedDictionary<T, DateTimeOffset> Resting,
@@ -18,16 +18,16 @@ public sealed record Lending<T>(
 {
     public static TimeSpan Rest { get; } = TimeSpan.FromSeconds(60);
 
-    public static Lending<T> Empty { get; } = new(
+    public static Allocator<T> Empty { get; } = new(
         ImmutableSortedDictionary<AttachmentId, T>.Empty,
         ImmutableSortedDictionary<T, AttachmentId>.Empty,
         ImmutableSortedDictionary<T, DateTimeOffset>.Empty,
         null);
 
-    public Lending<T> Take(AttachmentId attachment, T number) => new(
+    public Allocator<T> Take(AttachmentId attachment, T number) => new(
         Held.SetItem(attachment, number), Holders.SetItem(number, attachment), Resting.Remove(number), number);
 
-    public Lending<T> GiveBack(AttachmentId attachment, T number, DateTimeOffset at) => this with
+    public Allocator<T> GiveBack(AttachmentId attachment, T number, DateTimeOffset at) => this with
     {
         Held = Held.Remove(attachment),
         Holders = Holders.Remove(number),

@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 /// Leases alone decide who is alive. This only spares the store most of their renewals: a node that is heard of writes a long lease, and the node with
 /// the singletons cuts that short when it hears of it no longer. Any thread may use it.
 /// </remarks>
-public sealed class HeardAgents(TimeProvider time)
+public sealed class ReachableAgents(TimeProvider time)
 {
     /// <summary>How long the lease of a node lasts that is heard of.</summary>
     public static TimeSpan LeaseDuration { get; } = TimeSpan.FromMinutes(3);

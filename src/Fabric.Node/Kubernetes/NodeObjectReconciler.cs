@@ -14,7 +14,7 @@ namespace Fabric.Node.Kubernetes;
 /// Lives on the event loop. It never reports the opposite: STATUS tells the runtime when the node can't attach pods for a moment, and a taint would
 /// move pods that run well.
 /// </remarks>
-public sealed class NodeObjectKeeper(
+public sealed class NodeObjectReconciler(
     IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, TimeProvider time, AgentLog log)
 {
     private const string Condition = "NetworkUnavailable";

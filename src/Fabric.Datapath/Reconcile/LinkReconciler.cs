@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Changes by a firewall's reload, by NetworkManager or by hand are repaired soon after the kernel reports them. An event of
 /// the port says what was found.
 /// </remarks>
-public sealed class LinkKeeper(IKernel kernel, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 

@@ -9,7 +9,7 @@ using Fabric.Node.Kubernetes;
 namespace Fabric.Node.Tests.Kubernetes;
 
 /// <summary>What the agent says on its Node object, and when.</summary>
-public sealed class NodeObjectKeeperTests
+public sealed class NodeObjectReconcilerTests
 {
     private const string Name = "node-a";
 
@@ -61,19 +61,19 @@ public sealed class NodeObjectKeeperTests
         await MakeAsync(api);
         await UntilAsync(api, time, "False, 1 taints");
         _readiness = new Readiness(50, "the agent has ended");
-        Assert.True(await NodeObjectKeeper.RemoveAsync(api.Api, name, default));
+        Assert.True(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
         var node = await api.Api.GetAsync(NodeObject.Resource, null, Name, default);
         Assert.DoesNotContain(node.Status!.Conditions ?? [], c => c.Type == "NetworkUnavailable");
-        Assert.False(await NodeObjectKeeper.RemoveAsync(api.Api, name, default));
+        Assert.False(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
         await ConditionAsync(api, "False");
-        Assert.False(await NodeObjectKeeper.RemoveAsync(api.Api, name, default));
+        Assert.False(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
     });
 
     private void Play(Func<ObservedApi, SimulatedTime, Task> act) => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
         var own = new OwnNode(api.Api, new NodeName(Name), time, api.Log);
-        var keeper = new NodeObjectKeeper(api.Api, own, new NodeName(Name), Taint, () => _readiness, time, api.Log);
+        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, time, api.Log);
         using var end = new CancellationTokenSource();
         var work = Task.WhenAll(own.RunAsync(end.Token), keeper.RunAsync(end.Token));
         await act(api, time);

@@ -2,7 +2,7 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Tells those who wait for Open vSwitch when it has been away too long to wait any further.</summary>
 /// <remarks>Lives on the event loop, and <see cref="Overdue"/> is cancelled on it.</remarks>
-public sealed class SwitchPatience(TimeProvider time, SynchronizationContext loop)
+public sealed class OvsOutageTimeout(TimeProvider time, SynchronizationContext loop)
 {
     private CancellationTokenSource _overdue = new();
     private ITimer? _timer;

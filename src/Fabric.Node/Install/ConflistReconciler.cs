@@ -9,7 +9,7 @@ namespace Fabric.Node.Install;
 /// <summary>Keeps Fabric's part of the network configuration list, and leaves the others' parts alone.</summary>
 /// <param name="path">The list's file.</param>
 /// <param name="binDir">Where the runtime looks for plugins; null if that is not known, and then no plugin can be asked.</param>
-internal sealed class ConflistKeeper(string path, string? binDir, string socket, TimeProvider time, AgentLog log)
+internal sealed class ConflistReconciler(string path, string? binDir, string socket, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan PluginPatience = TimeSpan.FromSeconds(10);
 

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Nodes whose agents hear of each other write little to the store, and a dead one is found as soon as without that.</summary>
-public sealed class HeardAgentsTests
+public sealed class ReachableAgentsTests
 {
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
 
@@ -105,7 +105,7 @@ public sealed class HeardAgentsTests
     private static async Task<(TestNode[] Nodes, Task[] Runs)> StartAsync(SimulatedTime time)
     {
         var store = new MemoryClusterStore();
-        var nodes = Enumerable.Range(0, 3).Select(i => new TestNode(store, time, i, Settings) { Heard = new HeardAgents(time) }).ToArray();
+        var nodes = Enumerable.Range(0, 3).Select(i => new TestNode(store, time, i, Settings) { Heard = new ReachableAgents(time) }).ToArray();
         Hear(nodes, nodes);
         Task[] runs = [.. nodes.Select(n => n.RunAsync())];
         await Until(time, () => nodes.All(n => n.Members?.Members.Values.Count(m => m.State == MemberState.Up) == nodes.Length && n.Heard!.IsHeardHere));

@@ -12,8 +12,8 @@ namespace Fabric.Node.Cluster;
 /// Keeps this node's blocks of pod addresses: adopts them, withdraws them when the cluster takes them back, and gives them up when the node leaves.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class PodCidrKeeper(
-    NodeParameters node, NodeFold fold, IEntityHost host, ClusterStanding standing, NetworkKeeper networks, AgentLog log)
+public sealed class PodCidrReconciler(
+    NodeParameters node, NodeFold fold, IEntityHost host, ClusterStanding standing, NetworkReconciler networks, AgentLog log)
 {
     private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(30);
 
