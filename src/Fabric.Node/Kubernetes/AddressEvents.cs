@@ -32,17 +32,10 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
 
     // By the holder's uid: the newest change that needs no more words.
     private readonly Dictionary<string, DateTimeOffset> _said = new(StringComparer.Ordinal);
-    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
-    private string? _trouble;
+    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
     {
@@ -88,12 +81,10 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         }
         catch (KubernetesException e)
         {
-            if (_trouble != e.Message)
-                log.Warn($"Services can't be told who answers for their addresses, it is tried again: {e.Message}");
-            _trouble = e.Message;
+            _writes.Failed("Services can't be told who answers for their addresses, it is tried again", e);
             return false;
         }
-        (_trouble, _) = (null, _backoff.Reset());
+        _writes.Succeeded();
         return true;
     }
 }

@@ -20,17 +20,10 @@ public sealed class InterfaceNotes(IKubernetesApi api, IKnownPods pods, Func<Nod
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
-    private string? _fault;
+    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
     /// <summary>Keeps the notes until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            await Task.Delay(await TryWriteAsync(cancellationToken) ? LookEvery : _backoff.Next(), time, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
@@ -53,14 +46,11 @@ public sealed class InterfaceNotes(IKubernetesApi api, IKnownPods pods, Func<Nod
             }
             catch (KubernetesException e)
             {
-                if (_fault != e.Reason)
-                    log.Warn($"annotation {string.Join(", ", notes.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written: {e.Message}");
-                _fault = e.Reason;
+                _writes.Failed($"annotation {string.Join(", ", notes.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written", e);
                 return false;
             }
         }
-        _fault = null;
-        _backoff.Reset();
+        _writes.Succeeded();
         return true;
     }
 

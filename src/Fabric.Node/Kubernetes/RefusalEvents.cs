@@ -20,14 +20,9 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly HashSet<FlowRefusal> _written = [];
-    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
-    private string? _failure;
+    private readonly ApiWriteLoop _writes = new(Interval, time, log);
 
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-            await Task.Delay(await TryWriteAsync(cancellationToken) ? Interval : _backoff.Next(), time, cancellationToken);
-    }
+    public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
@@ -43,13 +38,11 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
             }
             catch (KubernetesException e)
             {
-                if (_failure != e.Message)
-                    log.Warn($"the Event about refused flows of {refusal.Kind} {refusal.Name} could not be written, and is tried again: {e.Message}");
-                _failure = e.Message;
+                _writes.Failed($"the Event about refused flows of {refusal.Kind} {refusal.Name} could not be written, and is tried again", e);
                 return false;
             }
             _written.Add(refusal);
-            (_failure, _) = (null, _backoff.Reset());
+            _writes.Succeeded();
         }
         return true;
     }

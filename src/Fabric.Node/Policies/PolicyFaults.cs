@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;
@@ -19,8 +20,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
 
     private readonly SortedDictionary<PolicyRef, PolicyNote> _policies = [];
     private readonly Dictionary<PolicyRef, (string Uid, long Generation)> _said = [];
-    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
-    private string? _trouble;
+    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
     /// <summary>What is wrong now, in the policies' order.</summary>
     public ImmutableArray<PolicyFaultEntry> All { get; private set; } = [];
@@ -40,14 +40,8 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
     }
 
     /// <summary>Says what is wrong until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
     {
@@ -60,7 +54,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
                 if (policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
                     await WriteConditionAsync(policy, note, cancellationToken);
                 _said[policy] = (note.Uid, note.Generation);
-                (_trouble, _) = (null, _backoff.Reset());
+                _writes.Succeeded();
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
             {
@@ -69,9 +63,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
             }
             catch (KubernetesException e)
             {
-                if (_trouble != e.Message)
-                    log.Warn($"what is wrong with {policy} could not be written to it, it is tried again: {e.Message}");
-                _trouble = e.Message;
+                _writes.Failed($"what is wrong with {policy} could not be written to it, it is tried again", e);
                 return false;
             }
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Node.Kubernetes;
 using Fabric.Services;
 
 namespace Fabric.Node.Services;
@@ -18,18 +19,11 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, string> _said = new(StringComparer.Ordinal);
-    private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
-    private string? _trouble;
+    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
     /// <summary>Says what is wrong until cancelled.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            var isDone = !isSpeaker() || await TrySayAsync(cancellationToken);
-            await Task.Delay(isDone ? LookEvery : _backoff.Next(), time, cancellationToken);
-        }
-    }
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
     {
@@ -55,13 +49,11 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
             }
             catch (KubernetesException e)
             {
-                if (_trouble != e.Message)
-                    log.Warn($"what is wrong with Service {service} could not be written to it, it is tried again: {e.Message}");
-                _trouble = e.Message;
+                _writes.Failed($"what is wrong with Service {service} could not be written to it, it is tried again", e);
                 return false;
             }
             _said[service] = text;
-            (_trouble, _) = (null, _backoff.Reset());
+            _writes.Succeeded();
         }
         return true;
     }
