@@ -57,6 +57,16 @@ public sealed class ChangeSignal
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    /// <summary>As the other overload. When <paramref name="timeout"/> has passed, the signal is raised, which wakes all waiters.</summary>
+    public async Task WaitAsync(long seen, TimeSpan? timeout, TimeProvider time, CancellationToken cancellationToken)
+    {
+        // Timers count whole milliseconds. Rounded down, one would fire just before its deadline, again and again.
+        await using var timer = timeout is { } due
+            ? time.CreateTimer(_ => Raise(), null, TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(due.TotalMilliseconds))), Timeout.InfiniteTimeSpan)
+            : null;
+        await WaitAsync(seen, cancellationToken);
+    }
+
     /// <summary>Calls <paramref name="changed"/> now and after each change, until cancelled. Changes in quick succession may count as one.</summary>
     public Task SubscribeAsync(Action changed, CancellationToken cancellationToken) => UntilAsync(() =>
     {
@@ -69,6 +79,19 @@ public sealed class ChangeSignal
     {
         for (var seen = Count; !condition(); seen = Count)
             await WaitAsync(seen, cancellationToken);
+    }
+
+    /// <summary>As the other overload, but completes after <paramref name="timeout"/> at the latest.</summary>
+    public async Task UntilAsync(Func<bool> condition, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
+    {
+        // A flag, not the clock, because a timer may fire a moment early.
+        var isOver = false;
+        await using var timer = time.CreateTimer(_ =>
+        {
+            Volatile.Write(ref isOver, true);
+            Raise();
+        }, null, timeout, Timeout.InfiniteTimeSpan);
+        await UntilAsync(() => condition() || Volatile.Read(ref isOver), cancellationToken);
     }
 
     private void Leave(TaskCompletionSource waiter)

@@ -44,18 +44,5 @@ internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvi
     }
 
     /// <summary>Waits for a change, or until <paramref name="atMost"/> has passed.</summary>
-    public async Task WaitAsync(long seen, TimeSpan? atMost, CancellationToken cancellationToken)
-    {
-        if (atMost is not { } due)
-        {
-            await Changed.WaitAsync(seen, cancellationToken);
-            return;
-        }
-        // Timers count whole milliseconds; rounded down, one would fire just before the moment that it is for, again
-        // and again.
-        var milliseconds = Math.Max(1, Math.Ceiling(due.TotalMilliseconds));
-        await using var timer = time.CreateTimer(_ => Changed.Raise(), null, TimeSpan.FromMilliseconds(milliseconds),
-            Timeout.InfiniteTimeSpan);
-        await Changed.WaitAsync(seen, cancellationToken);
-    }
+    public Task WaitAsync(long seen, TimeSpan? atMost, CancellationToken cancellationToken) => Changed.WaitAsync(seen, atMost, time, cancellationToken);
 }

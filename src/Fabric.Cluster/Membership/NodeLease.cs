@@ -162,8 +162,7 @@ public sealed class NodeLease(
                 await Task.Delay(duration / 3 * (identity.Node.Value.Sum(c => c) % 100) / 100, time, cancellationToken);
                 return;
             }
-            await using var due = time.CreateTimer(_ => Heard.Changed.Raise(), null, left + TimeSpan.FromMilliseconds(1), Timeout.InfiniteTimeSpan);
-            await Heard.Changed.WaitAsync(seen, cancellationToken);
+            await Heard.Changed.WaitAsync(seen, left + TimeSpan.FromMilliseconds(1), time, cancellationToken);
         }
     }
 
@@ -171,10 +170,8 @@ public sealed class NodeLease(
     private async Task PauseAsync(TimeSpan atMost, CancellationToken cancellationToken)
     {
         var seen = _published.Count;
-        if (Record!.Interfaces != _interfaces)
-            return;
-        await using var due = time.CreateTimer(_ => _published.Raise(), null, atMost, Timeout.InfiniteTimeSpan);
-        await _published.WaitAsync(seen, cancellationToken);
+        if (Record!.Interfaces == _interfaces)
+            await _published.WaitAsync(seen, atMost, time, cancellationToken);
     }
 
     private async Task<NodeLeaseEnd?> WriteAsync(HeldLease held, CancellationToken cancellationToken)

@@ -72,10 +72,7 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         {
             var seen = _answered.Count;
             var next = await _writer.WriteAsync(_pools.Objects.Values, [.. _sources.SelectMany(s => s.Objects)], _answers, cancellationToken);
-            // Timers count whole milliseconds; rounded down, one would fire just before the moment that it is for.
-            var due = next is { } left ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : Timeout.InfiniteTimeSpan;
-            await using var timer = time.CreateTimer(_ => _answered.Raise(), null, due, Timeout.InfiniteTimeSpan);
-            await _answered.WaitAsync(seen, cancellationToken);
+            await _answered.WaitAsync(seen, next, time, cancellationToken);
         }
     }
 }

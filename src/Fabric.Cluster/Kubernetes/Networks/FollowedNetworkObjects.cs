@@ -77,15 +77,7 @@ public abstract class FollowedNetworkObjects<T> : INetworkObjects
             if (isInTrouble)
                 await Task.Delay(next!.Value, _time, cancellationToken);
             else
-                await WaitAsync(seen, next, cancellationToken);
+                await _answered.WaitAsync(seen, next, _time, cancellationToken);
         }
-    }
-
-    private async Task WaitAsync(long seen, TimeSpan? atMost, CancellationToken cancellationToken)
-    {
-        // Timers count whole milliseconds; rounded down, one would fire just before the moment that it is for.
-        var due = atMost is { } left ? TimeSpan.FromMilliseconds(Math.Ceiling(left.TotalMilliseconds)) : Timeout.InfiniteTimeSpan;
-        await using var timer = _time.CreateTimer(_ => _answered.Raise(), null, due, Timeout.InfiniteTimeSpan);
-        await _answered.WaitAsync(seen, cancellationToken);
     }
 }

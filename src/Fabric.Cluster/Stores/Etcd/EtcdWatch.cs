@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using Fabric.Actors;
 using Fabric.Cluster.EtcdApi;
 using Google.Protobuf;
@@ -53,28 +52,10 @@ internal sealed class EtcdWatch(ByteString prefix, bool isLatestOnly)
     /// <exception cref="JournalException">The store can't be watched.</exception>
     public async Task<ImmutableArray<Event>?> NextAsync(TimeProvider time, TimeSpan atMost, CancellationToken cancellationToken)
     {
-        // The timer sets a flag, and the clock is not asked, because a timer may fire a moment too early.
-        var isOver = new StrongBox<bool>();
-        await using var timer = time.CreateTimer(_ => End(isOver), null, atMost, Timeout.InfiniteTimeSpan);
-        while (true)
-        {
-            var seen = _changed.Count;
-            if (_failure is { } failure)
-                throw failure;
-            if (_events.Count > 0)
-                return Taken();
-            if (HasEnded)
-                return null;
-            if (Volatile.Read(ref isOver.Value))
-                return [];
-            await _changed.WaitAsync(seen, cancellationToken);
-        }
-    }
-
-    private void End(StrongBox<bool> isOver)
-    {
-        Volatile.Write(ref isOver.Value, true);
-        _changed.Raise();
+        await _changed.UntilAsync(() => _failure is not null || _events.Count > 0 || HasEnded, atMost, time, cancellationToken);
+        if (_failure is { } failure)
+            throw failure;
+        return _events.Count == 0 && HasEnded ? null : Taken();
     }
 
     private ImmutableArray<Event> Taken()

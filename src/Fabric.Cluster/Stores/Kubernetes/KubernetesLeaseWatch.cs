@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 
@@ -44,30 +43,12 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
     /// <exception cref="JournalException">The watch was interrupted.</exception>
     public async Task<ImmutableArray<LeaseChange>> NextAsync(TimeProvider time, TimeSpan atMost, CancellationToken cancellationToken)
     {
-        // The timer sets a flag, and the clock is not asked, because a timer may fire a moment too early.
-        var isOver = new StrongBox<bool>();
-        await using var timer = time.CreateTimer(_ => End(isOver), null, atMost, Timeout.InfiniteTimeSpan);
-        while (true)
-        {
-            var seen = _changed.Count;
-            if (_news.Count > 0)
-            {
-                ImmutableArray<LeaseChange> taken = [.. _news.Values.OrderBy(c => c.Name, StringComparer.Ordinal)];
-                _news.Clear();
-                return taken;
-            }
-            if (_failure is { } failure)
-                throw failure;
-            if (Volatile.Read(ref isOver.Value))
-                return [];
-            await _changed.WaitAsync(seen, cancellationToken);
-        }
-    }
-
-    private void End(StrongBox<bool> isOver)
-    {
-        Volatile.Write(ref isOver.Value, true);
-        _changed.Raise();
+        await _changed.UntilAsync(() => _news.Count > 0 || _failure is not null, atMost, time, cancellationToken);
+        if (_news.Count == 0 && _failure is { } failure)
+            throw failure;
+        ImmutableArray<LeaseChange> taken = [.. _news.Values.OrderBy(c => c.Name, StringComparer.Ordinal)];
+        _news.Clear();
+        return taken;
     }
 
     private async Task RunAsync(CancellationToken life)
