@@ -105,15 +105,7 @@ public static class HostServiceFlows
             FlowAction.SetField(OxmField.EthSrc, sender.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits), FlowAction.ToInPort,
         };
 
-        void Commit(Match match) => Add(PipelineTable.Commit, FlowPriority.Commit.HostToService, match,
-            FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec:
-            [
-                FlowAction.Load(OxmField.CtMark[0, 1], 3),
-                FlowAction.Move(RegisterLayout.Masqueraded, ConntrackLayout.Masqueraded),
-                FlowAction.Move(RegisterLayout.IngressRule, ConntrackLayout.IngressRule),
-                FlowAction.Move(RegisterLayout.EgressRule, ConntrackLayout.EgressRule),
-            ]),
-            Goto(PipelineTable.Output));
+        void Commit(Match match) => Add(PipelineTable.Commit, FlowPriority.Commit.HostToService, match, ServiceFlows.CommitWithMark(3));
 
         void Add(PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
             flows.Add(Flow(cookie, table, priority, match, actions));

@@ -83,19 +83,22 @@ public static class ServiceFlows
             Commit(FlowPriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Tunnel), 0);
         }
 
-        void Commit(ushort priority, Match match, uint mark) => Add(PipelineTable.Commit, priority, match,
-            FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec:
-            [
-                FlowAction.Load(OxmField.CtMark[0, 1], mark),
-                FlowAction.Move(RegisterLayout.Masqueraded, ConntrackLayout.Masqueraded),
-                FlowAction.Move(RegisterLayout.IngressRule, ConntrackLayout.IngressRule),
-                FlowAction.Move(RegisterLayout.EgressRule, ConntrackLayout.EgressRule),
-            ]),
-            Goto(PipelineTable.Output));
+        void Commit(ushort priority, Match match, uint mark) => Add(PipelineTable.Commit, priority, match, CommitWithMark(mark));
 
         void Add(PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
             flows.Add(Flow(cookie, table, priority, match, actions));
     }
+
+    /// <summary>Commits the connection with the policy rules that allowed it, and outputs the packet.</summary>
+    internal static FlowAction[] CommitWithMark(uint mark) =>
+    [
+        FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec:
+        [
+            FlowAction.Load(OxmField.CtMark[0, 1], mark), FlowAction.Move(RegisterLayout.Masqueraded, ConntrackLayout.Masqueraded),
+            FlowAction.Move(RegisterLayout.IngressRule, ConntrackLayout.IngressRule), FlowAction.Move(RegisterLayout.EgressRule, ConntrackLayout.EgressRule),
+        ]),
+        Goto(PipelineTable.Output),
+    ];
 
     /// <summary>A pod that a Service leads back to itself gets the packet, whatever policies say. Its source port changes after a clash.</summary>
     public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod)

@@ -10,7 +10,7 @@ namespace Fabric.Cluster;
 internal static class EtcdUriParser
 {
     private const string Shape = "etcd://HOST:PORT[,HOST:PORT…]";
-    private const string Keys = "prefix, ca, cert, key, user, password-file";
+    private static readonly string[] Keys = ["prefix", "ca", "cert", "key", "user", "password-file"];
 
     /// <param name="rest">What follows <c>etcd:</c>.</param>
     /// <param name="fault">What is wrong, without the password.</param>
@@ -26,7 +26,7 @@ internal static class EtcdUriParser
         var authority = question < 0 ? rest[2..] : rest[2..question];
         fault = Endpoints(authority, out var endpoints);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        fault ??= question < 0 ? null : Values(rest[(question + 1)..], values);
+        fault ??= question < 0 ? null : StoreQuery.Read(rest[(question + 1)..], Keys, values);
         fault ??= Contradiction(values);
         if (fault is not null)
             return false;
@@ -83,22 +83,6 @@ internal static class EtcdUriParser
         if (kind is not (UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6))
             return $"has host '{host}', which is neither a name nor an address";
         endpoint = new EtcdEndpoint(host.Trim('[', ']'), number);
-        return null;
-    }
-
-    private static string? Values(string query, Dictionary<string, string> values)
-    {
-        foreach (var pair in query.Split('&'))
-        {
-            var equals = pair.IndexOf('=');
-            var key = equals < 0 ? pair : pair[..equals];
-            if (key is not ("prefix" or "ca" or "cert" or "key" or "user" or "password-file"))
-                return $"'{key}' is none of {Keys}";
-            if (equals < 0 || equals == pair.Length - 1)
-                return $"{key} has no value";
-            if (!values.TryAdd(key, Uri.UnescapeDataString(pair[(equals + 1)..])))
-                return $"{key} is there twice";
-        }
         return null;
     }
 

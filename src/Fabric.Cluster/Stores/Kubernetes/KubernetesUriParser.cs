@@ -6,7 +6,7 @@ namespace Fabric.Cluster;
 /// <summary>Reads <c>[?KEY=VALUE[&amp;KEY=VALUE…]]</c>. Values are percent-decoded (RFC 3986, section 2.1).</summary>
 internal static class KubernetesUriParser
 {
-    private const string Keys = "namespace, kubeconfig, context";
+    private static readonly string[] Keys = ["namespace", "kubeconfig", "context"];
 
     /// <param name="rest">What follows <c>kubernetes:</c>.</param>
     public static bool TryParse(string rest, [NotNullWhen(true)] out KubernetesPlace? place, [NotNullWhen(false)] out string? fault)
@@ -14,7 +14,7 @@ internal static class KubernetesUriParser
         place = null;
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         fault = rest.Length == 0 ? null
-            : rest[0] == '?' ? Values(rest[1..], values)
+            : rest[0] == '?' ? StoreQuery.Read(rest[1..], Keys, values)
             : "write its settings after a question mark, as in kubernetes:?namespace=fabric-system; the server is in the kubeconfig";
         fault ??= Contradiction(values);
         if (fault is not null)
@@ -22,22 +22,6 @@ internal static class KubernetesUriParser
         place = new KubernetesPlace(values.GetValueOrDefault("namespace") ?? KubernetesPlace.DefaultNamespace,
             values.GetValueOrDefault("kubeconfig"), values.GetValueOrDefault("context"));
         return true;
-    }
-
-    private static string? Values(string query, Dictionary<string, string> values)
-    {
-        foreach (var pair in query.Split('&'))
-        {
-            var equals = pair.IndexOf('=');
-            var key = equals < 0 ? pair : pair[..equals];
-            if (key is not ("namespace" or "kubeconfig" or "context"))
-                return $"'{key}' is none of {Keys}";
-            if (equals < 0 || equals == pair.Length - 1)
-                return $"{key} has no value";
-            if (!values.TryAdd(key, Uri.UnescapeDataString(pair[(equals + 1)..])))
-                return $"{key} is there twice";
-        }
-        return null;
     }
 
     private static string? Contradiction(Dictionary<string, string> values)
