@@ -24,7 +24,7 @@ internal sealed class FakeAnnotations : IAddStep
 }
 
 /// <summary>The production node, with calls for pods that have annotations.</summary>
-internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine)
+internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine, params ConfigurationReader[] readers)
 {
     public const string Pod = "K8S_POD_NAMESPACE=demo;K8S_POD_NAME=a;K8S_POD_UID=uid-1";
 
@@ -81,7 +81,7 @@ internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine)
         var stdin = $$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"{{more}}}""";
         var frame = new CniRequestFrame(
             command, container, "/run/netns/x", ifName, args, "", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        var request = ((CniParse.Parsed)CniRequest.Parse(frame, new CorrelationId($"c{++_calls}"))).Request;
+        var request = ((CniParse.Parsed)CniRequest.Parse(frame, new CorrelationId($"c{++_calls}"), readers)).Request;
         if (!_namespaces.TryGetValue(container, out var ns))
             _namespaces[container] = ns = machine.NewNamespace();
         using var sandbox = new SimulatedSandbox(machine.Kernel, ns);

@@ -102,7 +102,10 @@ internal sealed class JournalLedger(SimulationRun run)
         if (e is PortEvent.AttachmentRequested requested)
         {
             run.Check(!Ports.ContainsKey(attachment), $"{attachment} is requested only when it is absent");
-            Ports[attachment] = new Entry { HostInterface = requested.HostInterface.Value, Attempt = requested.Attempt };
+            Ports[attachment] = new Entry
+            {
+                HostInterface = requested.HostInterface.Value, Attempt = requested.Attempt, IsOnUserBridge = requested.UserBridge is not null,
+            };
             return;
         }
         run.Check(Ports.TryGetValue(attachment, out var port), $"{attachment} has a request before {e.GetType().Name}");
@@ -116,7 +119,8 @@ internal sealed class JournalLedger(SimulationRun run)
                 port!.OfPort = assigned.OfPort.Value;
                 break;
             case PortEvent.AttachmentReady ready:
-                run.Check(ready.OfPort.Value == port!.OfPort, $"{attachment} is ready with the ofport that it was assigned");
+                // On a user's bridge, Open vSwitch chooses the ofport.
+                run.Check(port!.IsOnUserBridge || ready.OfPort.Value == port.OfPort, $"{attachment} is ready with the ofport that it was assigned");
                 port.IsReady = true;
                 break;
             case PortEvent.AttachmentFailed failed:
@@ -161,6 +165,8 @@ internal sealed class JournalLedger(SimulationRun run)
     internal sealed class Entry
     {
         public required string HostInterface { get; init; }
+
+        public bool IsOnUserBridge { get; init; }
 
         public int Attempt { get; set; }
 
