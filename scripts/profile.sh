@@ -10,7 +10,7 @@ trap 'rm -rf "$logs"; step "removing the demo" dotnet "$demo" --down' EXIT
 record() {
   # What is compiled ahead already would be missing in the record, so the runtime is to pass over it.
   env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;$(ls src | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
-    DOTNET_JitStdOutFile="$logs/jit.txt" DOTNET_JitDisasmSummary=1 "$@"
+    DOTNET_JitStdOutFile="$logs/jit.txt" DOTNET_JitDisasmSummary=1 LD_PRELOAD="$logs/keep-log-open.so" "$@"
 }
 
 # An agent that starts again reads snapshots.
@@ -25,6 +25,7 @@ start_again() {
   done
 }
 
+gcc -shared -fPIC -Wall -Werror -o "$logs/keep-log-open.so" bench/Fabric.Profile/keep-log-open.c
 step 'recording the demo on Kubernetes' record dotnet "$demo" --kubernetes
 step 'recording the demo' record dotnet "$demo" --keep
 step 'recording agents that start again' start_again
