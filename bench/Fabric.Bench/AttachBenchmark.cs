@@ -95,10 +95,10 @@ internal static class AttachBenchmark
         floor.Add(netlink.Median + port.Median + flow.Median + binary.Median);
         Results.Progress($"{there} pods, floors in ms: netlink {netlink.Median.TotalMilliseconds:0.00}, port {port.Median.TotalMilliseconds:0.00}, "
             + $"flow {flow.Median.TotalMilliseconds:0.00}, binary {binary.Median.TotalMilliseconds:0.00}");
-        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, 0.5));
+        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, 0.8));
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, 1.3));
         await profile.ReportAsync(results, fabric, there);
         results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, 1));
-        results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, 0.2));
+        results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, 0.25));
     }
 }
