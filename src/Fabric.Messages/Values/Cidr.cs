@@ -29,8 +29,6 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
     /// <summary>The last address of the block (the broadcast address in IPv4 subnets).</summary>
     public IpAddress Last => Network.LastOf(PrefixLength);
 
-    public IpAddress Netmask => (IsV6 ? IpAddress.V6(UInt128.MaxValue) : IpAddress.V4(uint.MaxValue)).FirstOf(PrefixLength);
-
     /// <summary>The address at <paramref name="index"/>, counted from the network address.</summary>
     public IpAddress At(UInt128 index)
     {

@@ -3,20 +3,19 @@ namespace Fabric.Messages.Tests;
 public sealed class CidrTests
 {
     [Theory]
-    [InlineData("10.244.3.0/24", "10.244.3.255", "255.255.255.0")]
-    [InlineData("10.244.3.8/31", "10.244.3.9", "255.255.255.254")]
-    [InlineData("10.244.3.8/32", "10.244.3.8", "255.255.255.255")]
-    [InlineData("0.0.0.0/0", "255.255.255.255", "0.0.0.0")]
-    [InlineData("2001:db8:3::/64", "2001:db8:3:0:ffff:ffff:ffff:ffff", "ffff:ffff:ffff:ffff::")]
-    [InlineData("2001:db8:3::/56", "2001:db8:3:ff:ffff:ffff:ffff:ffff", "ffff:ffff:ffff:ff00::")]
-    [InlineData("2001:db8:3::/96", "2001:db8:3::ffff:ffff", "ffff:ffff:ffff:ffff:ffff:ffff::")]
-    [InlineData("::/0", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff", "::")]
-    public void A_block_knows_its_bounds(string text, string last, string netmask)
+    [InlineData("10.244.3.0/24", "10.244.3.255")]
+    [InlineData("10.244.3.8/31", "10.244.3.9")]
+    [InlineData("10.244.3.8/32", "10.244.3.8")]
+    [InlineData("0.0.0.0/0", "255.255.255.255")]
+    [InlineData("2001:db8:3::/64", "2001:db8:3:0:ffff:ffff:ffff:ffff")]
+    [InlineData("2001:db8:3::/56", "2001:db8:3:ff:ffff:ffff:ffff:ffff")]
+    [InlineData("2001:db8:3::/96", "2001:db8:3::ffff:ffff")]
+    [InlineData("::/0", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff")]
+    public void A_block_knows_its_bounds(string text, string last)
     {
         var cidr = Cidr.Parse(text);
         Assert.Equal(text, cidr.ToString());
         Assert.Equal(last, cidr.Last.ToString());
-        Assert.Equal(netmask, cidr.Netmask.ToString());
         Assert.True(cidr.Contains(cidr.Network) && cidr.Contains(cidr.Last) && cidr.Contains(cidr));
     }
 
