@@ -2,14 +2,6 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>A new cluster that has never had kube-proxy.</summary>
-public sealed class KubeletServiceLab : KubeletLab
-{
-    protected override void StartProxy(ILabNode node)
-    {
-    }
-}
-
 /// <summary>
 /// k8s/fabric-without-kube-proxy.yaml on a cluster with real kubelets. The agents have only the rights that it gives them, and Kubernetes' own controller
 /// writes the EndpointSlices.
@@ -18,7 +10,7 @@ public sealed class KubeletServiceLab : KubeletLab
 [Trait("Tier", "all")]
 public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<KubeletServiceLab>
 {
-    private const string Balancer = "10.90.0.100", Egress = "10.90.0.101";
+    private const string Balancer = KubeletServiceLab.FirstPoolAddress;
 
     private const int Port = 8080;
 
@@ -27,7 +19,7 @@ public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<K
     [SkippableFact]
     public Task Pods_and_clients_outside_reach_a_Service_until_a_policy_forbids_it() => lab.TestAsync(async () =>
     {
-        var pods = await InstallAsync();
+        var pods = await lab.InstallAsync();
         using var first = LabTraffic.Serve(pods[0].Network!, Port, "web");
         using var second = LabTraffic.Serve(pods[2].Network!, Port, "web");
         lab.Cluster.Apply($$$"""
@@ -57,58 +49,10 @@ public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<K
               ingress: [{from: [{podSelector: {matchLabels: {app: client}}}]}]
             """);
         await LabWait.UntilAsync(async () => await AskFromOutsideAsync() is null && await AskAsPodAsync() is not null, "only the pod is answered", Long);
-        MustLackNoRight();
+        lab.MustLackNoRight();
 
         Task<string?> AskAsPodAsync() => LabTraffic.AskAsync(client.Network!, clusterIp, 80);
 
         Task<string?> AskFromOutsideAsync() => LabTraffic.AskAsync(lab.Underlay.Namespace, Balancer, 80, ServiceLab.Outside);
     });
-
-    [SkippableFact]
-    public Task Pods_of_both_nodes_leave_under_their_egress_address() => lab.TestAsync(async () =>
-    {
-        var pods = await InstallAsync();
-        using var outside = LabTraffic.Serve(lab.Underlay.Namespace, Port, "outside");
-        lab.Cluster.Apply($$$"""
-            apiVersion: fabric.cni.dev/v1alpha1
-            kind: EgressAddress
-            metadata: {name: clients}
-            spec: {namespaceSelector: {}, podSelector: {matchLabels: {app: client}}, addresses: [{{{Egress}}}]}
-            """);
-        lab.Cluster.Kubectl("wait", "--for=condition=Ready", "egressaddress/clients", "--timeout=60s");
-        foreach (var client in new[] { pods[1], pods[3] })
-        {
-            await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(client.Network!, ServiceLab.Outside, Port) == $"outside {Egress}",
-                $"{client.Name} leaves under {Egress}", Long);
-        }
-        MustLackNoRight();
-    });
-
-    /// <returns>For each node a server and a client.</returns>
-    private Task<IReadOnlyList<LabSandbox>> InstallAsync()
-    {
-        ServiceLab.MakeOutside(lab.Underlay);
-        lab.Cluster.Apply($$"""
-            apiVersion: v1
-            kind: Namespace
-            metadata: {name: fabric-system}
-            ---
-            apiVersion: v1
-            kind: ConfigMap
-            metadata: {name: fabric-api-server, namespace: fabric-system}
-            data: {host: {{KubeletLab.ServerAddress}}, port: "{{lab.Cluster.Port}}"}
-            """);
-        lab.Install("fabric-without-kube-proxy.yaml");
-        lab.Cluster.Apply($$"""
-            apiVersion: fabric.cni.dev/v1alpha1
-            kind: AddressPool
-            metadata: {name: public}
-            spec: {addresses: [{{Balancer}}-{{Egress}}]}
-            """);
-        lab.Cluster.Kubectl("wait", "--for=condition=Ready", "addresspool/public", "--timeout=60s");
-        return lab.PodsAsync("web", "client");
-    }
-
-    private void MustLackNoRight() => Assert.DoesNotContain("forbidden",
-        lab.Cluster.Kubectl("logs", "--namespace=fabric-system", "--all-pods", "--tail=-1", "daemonset/fabric-node"), StringComparison.OrdinalIgnoreCase);
 }

@@ -4,8 +4,7 @@ using static Fabric.EndToEnd.NodeAdmin;
 
 namespace Fabric.EndToEnd;
 
-public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true,
-    ("pod-cidr-source", "kubernetes"), ("bridge-marker", "on"), ("bridge-marker-capacity", "7"));
+public sealed class KubernetesStoreLab() : KubernetesLab(3, isStore: true, ("pod-cidr-source", "kubernetes"));
 
 /// <summary>Agents whose cluster's journal and leases are in the Kubernetes API.</summary>
 [Trait("Tier", "all")]
@@ -112,21 +111,5 @@ public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture
             var events = await lab.Api.ListAsync(EventObject.Resource, new ObjectQuery("default"), 0, null, null, default);
             return events.Items.Any(e => e.InvolvedObject.Uid == bad.Metadata.Uid && e.Type == "Warning" && e.Message.Contains("10.99.0.1", StringComparison.Ordinal));
         }, "an Event on the pod", Long);
-    });
-
-    [SkippableFact]
-    public Task Bridges_are_resources_of_the_node_as_soon_as_they_are_there() => lab.TestAsync(async () =>
-    {
-        await Marked("br-fabric", true);
-        lab.First.Ovs.Vsctl("add-br", "fab-t-br1", "--", "set", "bridge", "fab-t-br1", "datapath_type=netdev");
-        await Marked("fab-t-br1", true);
-        lab.First.Ovs.Vsctl("del-br", "fab-t-br1");
-        await Marked("fab-t-br1", false);
-
-        Task Marked(string bridge, bool isThere) => LabWait.UntilAsync(async () =>
-        {
-            var node = await lab.Api.GetAsync(NodeObject.Resource, null, lab.First.Lab.Name, default);
-            return (node.Status?.Capacity?.GetValueOrDefault($"ovs-cni.network.kubevirt.io/{bridge}") == "7") == isThere;
-        }, $"{bridge} is {(isThere ? "" : "not ")}there", Long);
     });
 }

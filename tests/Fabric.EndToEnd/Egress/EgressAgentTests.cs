@@ -3,11 +3,11 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class VxlanEgressLab() : EgressLab("vxlan");
+public sealed class VxlanEgressLab() : OutsideServerLab("vxlan");
 
-public sealed class GeneveEgressLab() : EgressLab("geneve");
+public sealed class GeneveEgressLab() : OutsideServerLab("geneve");
 
-public sealed class GreEgressLab() : EgressLab("gre");
+public sealed class GreEgressLab() : OutsideServerLab("gre");
 
 [Trait("Tier", "all")]
 public sealed class VxlanEgressAgentTests(VxlanEgressLab lab) : EgressAgentTests(lab), IClassFixture<VxlanEgressLab>;
@@ -19,7 +19,7 @@ public sealed class GeneveEgressAgentTests(GeneveEgressLab lab) : EgressAgentTes
 public sealed class GreEgressAgentTests(GreEgressLab lab) : EgressAgentTests(lab), IClassFixture<GreEgressLab>;
 
 /// <summary>EgressAddress objects, from the API to the packet. Each overlay carries the key with the object's number in a field of its own.</summary>
-public abstract class EgressAgentTests(EgressLab lab)
+public abstract class EgressAgentTests(OutsideServerLab lab)
 {
     private const string Address4 = "10.90.0.64", Address6 = "fd00:90::64";
 
@@ -47,8 +47,8 @@ public abstract class EgressAgentTests(EgressLab lab)
         Assert.Equal($"outside {lab.First.Lab.AddressV6}", await AskAsync(other, v6: true));
 
         // Within the cluster nothing changes.
-        using (var server = LabTraffic.Serve(far.Namespace, EgressLab.Port, "far"))
-            Assert.Equal($"far {near.Address}", await LabTraffic.AskAsync(near.Namespace, far.Address, EgressLab.Port));
+        using (var server = LabTraffic.Serve(far.Namespace, OutsideServerLab.Port, "far"))
+            Assert.Equal($"far {near.Address}", await LabTraffic.AskAsync(near.Namespace, far.Address, OutsideServerLab.Port));
         Assert.True(near.Pings(lab.Second.Lab.Address.ToString()));
 
         Assert.Contains($"where it leaves the cluster under {Address4} of EgressAddress billing", await TraceAsync(near), StringComparison.Ordinal);
@@ -106,7 +106,7 @@ public abstract class EgressAgentTests(EgressLab lab)
     }
 
     private static Task<string?> AskAsync(Pod pod, bool v6) =>
-        LabTraffic.AskAsync(pod.Namespace, v6 ? EgressLab.Server6 : EgressLab.Server4, EgressLab.Port, within: TimeSpan.FromSeconds(2));
+        LabTraffic.AskAsync(pod.Namespace, v6 ? OutsideServerLab.Server6 : OutsideServerLab.Server4, OutsideServerLab.Port, within: TimeSpan.FromSeconds(2));
 
     /// <summary>The nodes that the object names; empty: none.</summary>
     private async Task<string> HolderAsync() =>
@@ -115,5 +115,5 @@ public abstract class EgressAgentTests(EgressLab lab)
     private static async Task DrainAsync(EndToEndNode node) => (await FabricTool.RunAsync(node, "node", "drain", node.Lab.Name)).MustEndWith(0);
 
     private async Task<string> TraceAsync(Pod pod) =>
-        (await FabricTool.RunAsync(lab.First, "trace", pod.Address, EgressLab.Server4, "--port", "8080")).Stdout;
+        (await FabricTool.RunAsync(lab.First, "trace", pod.Address, OutsideServerLab.Server4, "--port", "8080")).Stdout;
 }

@@ -2,8 +2,8 @@ using Fabric.Kubernetes;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Two nodes and a server beside them, which knows nothing of Fabric and tells whom it sees.</summary>
-public abstract class EgressLab : KubernetesLab
+/// <summary>Two nodes, and a server outside the cluster that answers with its client's address.</summary>
+public abstract class OutsideServerLab : KubernetesLab
 {
     internal const string Server4 = ServiceLab.Outside, Server6 = ServiceLab.OutsideV6;
 
@@ -11,7 +11,7 @@ public abstract class EgressLab : KubernetesLab
 
     private IDisposable? _outside;
 
-    protected EgressLab(string overlay)
+    protected OutsideServerLab(string overlay)
         : base(2, isStore: false, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", "10.96.0.0/12"), ("overlay", overlay)) =>
         HasIpv6Underlay = true;
 

@@ -1,0 +1,29 @@
+using Fabric.Kubernetes;
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+public sealed class BridgeResourceLab() : KubernetesLab(1, isStore: true, ("bridge-marker", "on"), ("bridge-marker-capacity", "7"));
+
+/// <summary>The agent in place of ovs-cni's marker.</summary>
+[Trait("Tier", "all")]
+public sealed class BridgeResourceTests(BridgeResourceLab lab) : IClassFixture<BridgeResourceLab>
+{
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);
+
+    [SkippableFact]
+    public Task Bridges_are_resources_of_the_node_as_soon_as_they_are_there() => lab.TestAsync(async () =>
+    {
+        await Marked("br-fabric", true);
+        lab.First.Ovs.Vsctl("add-br", "fab-t-br1", "--", "set", "bridge", "fab-t-br1", "datapath_type=netdev");
+        await Marked("fab-t-br1", true);
+        lab.First.Ovs.Vsctl("del-br", "fab-t-br1");
+        await Marked("fab-t-br1", false);
+
+        Task Marked(string bridge, bool isThere) => LabWait.UntilAsync(async () =>
+        {
+            var node = await lab.Api.GetAsync(NodeObject.Resource, null, lab.First.Lab.Name, default);
+            return (node.Status?.Capacity?.GetValueOrDefault($"ovs-cni.network.kubevirt.io/{bridge}") == "7") == isThere;
+        }, $"{bridge} is {(isThere ? "" : "not ")}there", Long);
+    });
+}
