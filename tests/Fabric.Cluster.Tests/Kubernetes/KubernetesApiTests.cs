@@ -31,6 +31,7 @@ public sealed class KubernetesApiTests : KubernetesApiContract
     protected override Task CompactAsync()
     {
         SharedKubernetes.Server.Forget();
+        SharedKubernetes.AwaitWatchCache(SharedKubernetes.Server);
         return Task.CompletedTask;
     }
 

@@ -13,8 +13,12 @@ internal static class SharedKubernetes
     {
         var server = LabKubernetes.Start();
         server.Apply(WidgetObject.Definition);
+        AwaitWatchCache(server);
         return server;
     });
 
     public static LabKubernetes Server => Started.Value;
+
+    /// <summary>kube-apiserver fills a kind's watch cache at its first use. Until then watches and this list get 429, which kubectl retries.</summary>
+    public static void AwaitWatchCache(LabKubernetes server) => server.Kubectl("get", "--raw", "/apis/test.fabric.cni.dev/v1/widgets?resourceVersion=0");
 }
