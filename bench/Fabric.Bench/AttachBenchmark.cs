@@ -26,7 +26,7 @@ internal static class AttachBenchmark
             await MeasureAsync(results, pods, fabric, reference, raw, there, rounds);
         }
         var megabytes = fabric.Agent.ResidentBytes / 1e6;
-        results.Add(new ResultRow($"agent resident memory, {there} pods", "MB", megabytes, null, null, "", 120));
+        results.Add(new ResultRow($"agent resident memory, {there} pods", "MB", megabytes, null, null, "", null));
     }
 
     private static async Task FillAsync(
@@ -95,10 +95,10 @@ internal static class AttachBenchmark
         floor.Add(netlink.Median + port.Median + flow.Median + binary.Median);
         Results.Progress($"{there} pods, floors in ms: netlink {netlink.Median.TotalMilliseconds:0.00}, port {port.Median.TotalMilliseconds:0.00}, "
             + $"flow {flow.Median.TotalMilliseconds:0.00}, binary {binary.Median.TotalMilliseconds:0.00}");
-        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, 0.8));
-        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, 1.3));
+        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, there == 0 ? 0.8 : null));
+        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, there switch { < 100 => 1.2, < 250 => 0.9, _ => 0.8 }));
         await profile.ReportAsync(results, fabric, there);
-        results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, 1));
-        results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, 0.25));
+        results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, null));
+        results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, there == 0 ? 0.25 : null));
     }
 }

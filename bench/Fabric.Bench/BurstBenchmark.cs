@@ -59,7 +59,7 @@ internal static class BurstBenchmark
                 each.Add(add);
         }
         results.Add(ResultRow.Times($"{Pods} pods attached, {Parallelism} in parallel", total, floor,
-            "one OVSDB transaction of 100 ports + 100 raw netlink attaches + 100 runs of a C pass-through, one after the other", 1.5));
+            "one OVSDB transaction of 100 ports + 100 raw netlink attaches + 100 runs of a C pass-through, one after the other", 1.4));
         results.Add(new ResultRow("  p99 of one ADD in it", "ms", each.P99.TotalMilliseconds, null, null, "", 300));
     }
 

@@ -39,7 +39,7 @@ internal static class HistoryBenchmark
         {
             var (one, other) = made.PodsAt(made.LastOrdering);
             return ["why", one.Name, other.Name, "--since", $"#{made.LastOrdering - Hour}"];
-        }, 3000),
+        }, 2000),
         new("journal info", (_, _) => ["journal", "info"]),
         new("journal check", (_, _) => ["journal", "check"]),
     ];

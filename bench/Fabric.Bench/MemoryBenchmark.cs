@@ -21,7 +21,7 @@ internal static class MemoryBenchmark
         fabric.StartAgent();
         Row("agent resident memory, empty node, at its start");
         await Task.Delay(Settled);
-        Row($"  {Settled.TotalSeconds} s later", goal: 110);
+        Row($"  {Settled.TotalSeconds} s later", goal: 100);
         // An agent takes peers for dead that it has not heard of for some seconds, and these have no agents.
         fabric.KillAgent();
         fabric.StartAgent();

@@ -18,7 +18,7 @@ internal sealed record ResultRow(
 
     public bool? IsReached => Goal is not { } goal ? null : GoalIsFloor ? (Ratio ?? Got) >= goal : (Ratio ?? Got) <= goal;
 
-    public static ResultRow Times(string measure, Samples got, Samples reference, string against, double goal) => new(
+    public static ResultRow Times(string measure, Samples got, Samples reference, string against, double? goal) => new(
         measure, "ms", got.Median.TotalMilliseconds, got.P99.TotalMilliseconds, reference.Median.TotalMilliseconds, against, goal);
 }
 

@@ -118,7 +118,7 @@ internal static class ServiceBenchmark
         var measure = $"  one changed endpoint of {Services * Endpoints:n0}, until it is in OVS";
         results.Add(new ResultRow(measure, "ms", mine.Median.TotalMilliseconds, mine.P99.TotalMilliseconds,
             proxy is null ? null : theirs.Median.TotalMilliseconds, "the same change of kube-proxy's rules in nftables mode, by nft alone", null));
-        results.Add(new ResultRow("    its p99", "ms", mine.P99.TotalMilliseconds, null, null, "", 50));
+        results.Add(new ResultRow("    its p99", "ms", mine.P99.TotalMilliseconds, null, null, "", 20));
     }
 
     /// <summary>An endpoint that no change takes away names the group of its Service.</summary>
