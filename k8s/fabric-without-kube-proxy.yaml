@@ -46,18 +46,17 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Addresses that Services of type LoadBalancer and EgressAddresses
-          get.
+        description: A pool of LoadBalancer IPs and egress IPs.
         properties:
           spec:
-            description: Which addresses, and for whom. After a change, all keep what
-              they have. A pool that names Services or EgressAddresses is only for
-              what it names.
+            description: The addresses and who may use them. A pool that selects only
+              Services, or only EgressAddresses, serves only that kind. Changes do
+              not revoke assigned addresses.
             properties:
               addresses:
-                description: CIDRs, ranges FIRST-LAST and single addresses of both
-                  families. Network and broadcast addresses of a CIDR and of the nodes'
-                  subnets are left out.
+                description: CIDRs, ranges (FIRST-LAST) and single addresses, IPv4
+                  and IPv6. Network and broadcast addresses of these CIDRs and of
+                  the nodes' subnets are never assigned.
                 items:
                   maxLength: 81
                   pattern: ^[0-9a-fA-F:.]+(/[0-9]{1,3}| *- *[0-9a-fA-F:.]+)?$
@@ -66,8 +65,8 @@ spec:
                 minItems: 1
                 type: array
               egressSelector:
-                description: EgressAddresses with such labels get them; an empty one
-                  means all.
+                description: Selects the EgressAddresses that may use the pool. An
+                  empty selector selects all.
                 properties:
                   matchExpressions:
                     items:
@@ -97,8 +96,9 @@ spec:
                     type: object
                 type: object
               interfaces:
-                description: A node announces them on the first of these interfaces
-                  that has a link; without it on the interface whose subnet has them.
+                description: A node announces the addresses on the first of these
+                  interfaces whose link is up. The default is the interface whose
+                  subnet contains the address.
                 items:
                   maxLength: 15
                   pattern: '^[^/: ]+$'
@@ -106,8 +106,8 @@ spec:
                 maxItems: 16
                 type: array
               namespaces:
-                description: Only Services of these namespaces get them; without it
-                  those of all.
+                description: Limits the pool to Services in these namespaces. The
+                  default is all namespaces.
                 items:
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
@@ -115,8 +115,8 @@ spec:
                 maxItems: 256
                 type: array
               nodeSelector:
-                description: Only nodes with such labels announce them; without it
-                  all.
+                description: Selects the nodes that may announce the addresses. The
+                  default is all nodes.
                 properties:
                   matchExpressions:
                     items:
@@ -146,12 +146,13 @@ spec:
                     type: object
                 type: object
               priority:
-                description: Of several pools for an object, the one with the highest
-                  priority gives first, then the first by name; 0 if left out.
+                description: If several pools match, the highest priority is used
+                  first, then the first name. The default is 0.
                 format: int32
                 type: integer
               serviceSelector:
-                description: Only Services with such labels get them; without it all.
+                description: Limits the pool to Services with these labels. The default
+                  is all Services.
                 properties:
                   matchExpressions:
                     items:
@@ -184,11 +185,11 @@ spec:
             - addresses
             type: object
           status:
-            description: What became of it; written by Fabric.
+            description: The observed state, written by Fabric.
             properties:
               conditions:
-                description: Ready says in its reason and message what is wrong and
-                  what to do.
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
                 items:
                   properties:
                     lastTransitionTime:
@@ -215,15 +216,14 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               free:
-                description: How many it can give now; those that came back a short
-                  time ago are not counted.
+                description: The number of free addresses, without quarantined ones.
                 format: int64
                 type: integer
               observedGeneration:
                 format: int64
                 type: integer
               used:
-                description: How many of its addresses are in use.
+                description: The number of assigned addresses.
                 format: int32
                 type: integer
             type: object
@@ -272,16 +272,15 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Pods that leave the cluster under a fixed address, wherever they
-          run.
+        description: An egress IP, which is a fixed source address for traffic from
+          the selected pods to destinations outside the cluster.
         properties:
           spec:
-            description: Which pods, and under which addresses. They never leave under
-              another one.
+            description: The pods and their egress IPs.
             properties:
               addresses:
-                description: At most one address of each family, which a pool for
-                  it must have. Without it, any of a pool.
+                description: At most one address of each IP family, from a matching
+                  AddressPool. The default is any free address of each family.
                 items:
                   maxLength: 45
                   pattern: ^[0-9a-fA-F:.]+$
@@ -289,7 +288,7 @@ spec:
                 maxItems: 2
                 type: array
               namespaceSelector:
-                description: The pods' namespaces, by their labels; an empty one selects
+                description: Selects the pods' namespaces. An empty selector selects
                   all.
                 properties:
                   matchExpressions:
@@ -327,8 +326,8 @@ spec:
                     type: object
                 type: object
               podSelector:
-                description: The pods in these namespaces, by their labels; without
-                  it all.
+                description: Selects pods in these namespaces. The default is all
+                  pods.
                 properties:
                   matchExpressions:
                     items:
@@ -368,16 +367,16 @@ spec:
             - namespaceSelector
             type: object
           status:
-            description: What became of it; written by Fabric.
+            description: The observed state, written by Fabric.
             properties:
               addresses:
-                description: The addresses that it has.
+                description: The assigned egress IPs.
                 items:
                   type: string
                 type: array
               conditions:
-                description: Ready says in its reason and message what is wrong and
-                  what to do.
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
                 items:
                   properties:
                     lastTransitionTime:
@@ -404,7 +403,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               node:
-                description: The node that has them now.
+                description: The node that announces them.
                 type: string
               observedGeneration:
                 format: int64
@@ -436,7 +435,7 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: The stream whose it is.
+    - description: The stream's name.
       jsonPath: .spec.stream
       name: Stream
       type: string
@@ -1067,24 +1066,25 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A virtual network that the cluster is to have. Pods join it by
-          the key "network" of their CNI configuration.
+        description: A virtual network. Pods join it with the annotation fabric.cni.dev/network,
+          or with the key "network" of their CNI configuration.
         properties:
           spec:
-            description: What the network is to be; fixed once the status has a VNI.
+            description: The network's settings. They are immutable once the status
+              has a VNI.
             properties:
               routed:
-                description: Joins it with all other routed networks, by their gateways.
-                  Without it the network is isolated.
+                description: Routes between this and all other routed networks. By
+                  default the network is isolated.
                 type: boolean
               subnets:
-                description: The network's addresses, one subnet of each family. Only
-                  those of routed networks may not overlap.
+                description: At most one subnet of each IP family. Subnets of different
+                  networks may overlap, unless both are routed.
                 items:
                   properties:
                     blockPrefixLength:
-                      description: What a node takes at once, in bits; 26 if left
-                        out, 120 for IPv6, and never more than the subnet.
+                      description: The prefix length of each node's block. The default
+                        is 26, or 120 for IPv6, or the whole subnet if that is smaller.
                       format: int32
                       maximum: 126
                       minimum: 1
@@ -1095,7 +1095,8 @@ spec:
                       pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
                       type: string
                     excluded:
-                      description: Addresses and CIDRs that no pod gets.
+                      description: Addresses and CIDRs that are never assigned to
+                        a pod.
                       items:
                         maxLength: 43
                         pattern: ^[0-9a-fA-F:.]+(/[0-9]{1,3})?$
@@ -1103,8 +1104,8 @@ spec:
                       maxItems: 64
                       type: array
                     gateway:
-                      description: An address that no pod gets and no host has; the
-                        first one if left out.
+                      description: The gateway address, which is never assigned to
+                        a pod. The default is the subnet's first address.
                       maxLength: 39
                       pattern: ^[0-9a-fA-F:.]+$
                       type: string
@@ -1115,8 +1116,8 @@ spec:
                 minItems: 1
                 type: array
               vni:
-                description: The identifier on the wire. Without it the next one that
-                  was never given.
+                description: The tunnel identifier. The default is the next one that
+                  was never assigned.
                 format: int64
                 maximum: 16777214
                 minimum: 1
@@ -1125,11 +1126,11 @@ spec:
             - subnets
             type: object
           status:
-            description: What became of it; written by Fabric.
+            description: The observed state, written by Fabric.
             properties:
               conditions:
-                description: Ready says in its reason and message what is wrong and
-                  what to do.
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1156,20 +1157,20 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               nodes:
-                description: How many nodes have addresses of it; up to ten seconds
-                  old.
+                description: The number of nodes that have addresses of the network.
+                  It may be ten seconds old.
                 format: int32
                 type: integer
               observedGeneration:
                 format: int64
                 type: integer
               subnets:
-                description: What the network has.
+                description: The subnets in effect.
                 items:
                   type: string
                 type: array
               vni:
-                description: The network with this VNI is this object's.
+                description: The network's VNI.
                 format: int64
                 type: integer
             type: object
@@ -1177,8 +1178,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: a network is never changed; delete it once no pod uses it and make
-            it anew
+        - message: a network is immutable; recreate it once no pod uses it
           rule: '!has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec ==
             oldSelf.spec'
     served: true
@@ -1243,24 +1243,21 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: What a node's agent says of itself, under the node's name. Written
-          by the agent when it changes, at most every 30 s. If the agent is away,
-          the condition Ready says so, and the rest is what it said last.
+        description: The network status of a node, named like the node. Its agent
+          writes it on changes, at most every 30 s. While the agent is down, the condition
+          Ready reports that, and all other fields keep their last values.
         properties:
           status:
             properties:
               agentVersion:
                 type: string
               attachments:
-                description: How many interfaces of pods the node holds.
+                description: The number of pod interfaces on the node.
                 minimum: 0
                 type: integer
               conditions:
-                description: 'Ready: whether pods can be attached. ClusterStore: whether
-                  the cluster''s store answers; pods are attached without it too.
-                  Installed: the files that the agent has put where the container
-                  runtime looks, or why it could not. PodsLeftBehind: only there if
-                  pods of before its installation run without a network.'
+                description: Ready, ClusterStore, AgentsReachable and Installed; and
+                  while they apply, ConnectionPressure, FlowsRefused and PodsLeftBehind.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1290,7 +1287,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failingPeers:
-                description: The first of them by name.
+                description: The first 20 failing nodes by name, with reason and time.
                 items:
                   properties:
                     node:
@@ -1323,14 +1320,14 @@ spec:
                 - gre
                 type: string
               peers:
-                description: The other nodes, as the cluster's membership has them.
+                description: The number of other nodes in each membership state.
                 properties:
                   down:
                     minimum: 0
                     type: integer
                   failing:
-                    description: How many are unreachable or down, or have a path
-                      that BFD finds broken.
+                    description: Nodes that are unreachable or down, or whose BFD
+                      session is down.
                     minimum: 0
                     type: integer
                   joining:
@@ -1347,13 +1344,13 @@ spec:
                     type: integer
                 type: object
               podCIDRs:
-                description: The node's blocks of the default network.
+                description: The node's pod CIDRs.
                 items:
                   type: string
                 maxItems: 2
                 type: array
               vteps:
-                description: The ends of its tunnels.
+                description: The node's tunnel endpoint addresses.
                 items:
                   type: string
                 maxItems: 2

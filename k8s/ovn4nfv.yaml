@@ -1,5 +1,5 @@
 # The kinds of ovn4nfv, Nodus and ONAP, for a cluster that never had them: kubectl create -f ovn4nfv.yaml leaves those
-# that are there alone. Fabric makes a virtual network of each object; see docs/compatibility.md.
+# that are there alone. Fabric makes a virtual network of each object; see docs/reference/compatibility.md.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

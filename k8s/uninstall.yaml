@@ -1,4 +1,4 @@
-# Takes everything back that the agent has put on each node's host and written on its Node object: docs/install.md, Uninstall. It stays until
+# Takes everything back that the agent has put on each node's host and written on its Node object: docs/install/uninstall.md. It stays until
 # it is deleted, and its log says what became of each thing. A pod is ready once its node is clean. To go on although pods are attached, add
 # --force to the arguments; if the agents had bridge-marker, add "--bridge-marker, on".
 apiVersion: apps/v1

@@ -4,7 +4,7 @@ metadata:
   name: fabric-node
   namespace: fabric-system
 data:
-  # Options of docs/options.md; the agent refuses a key that is none. The node's name comes from the environment.
+  # The options of docs/reference/options.md. The agent refuses unknown keys. The node's name comes from the environment.
   fabric.yaml: |
     cluster-store: "kubernetes:?namespace=fabric-system"
     pod-cidr-source: kubernetes

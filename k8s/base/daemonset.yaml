@@ -72,7 +72,7 @@ spec:
             # Where SELinux enforces, an ordinary container may not connect to Open vSwitch's sockets on the host.
             seLinuxOptions: {type: spc_t}
           resources:
-            # 148 MiB on an empty node, 206 with 1,000 peers, 232 with 250 pods too (docs/performance.md).
+            # Enough for 1,000 peers and 250 pods (docs/performance.md).
             requests: {cpu: 100m, memory: 250Mi}
           startupProbe:
             httpGet: {host: 127.0.0.1, port: 9440, path: /startupz}

@@ -10,7 +10,7 @@ kind: ClusterRole
 metadata:
   name: fabric-node
 rules:
-  # Its own pod CIDRs and addresses; on the holder of the singletons: which nodes there are, and which are gone.
+  # Its own pod CIDRs and addresses; on the leader, all nodes.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
@@ -26,7 +26,7 @@ rules:
   - apiGroups: [""]
     resources: [pods/status]
     verbs: [patch]
-  # The policies of the cluster, and whom their selectors mean.
+  # Policies, and the labels that they select by.
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list, watch]
@@ -43,7 +43,7 @@ rules:
   - apiGroups: [policy.networking.k8s.io]
     resources: [clusternetworkpolicies/status]
     verbs: [patch]
-  # Which Services lead out of the pods' addresses, as that of the API server does: egress policies judge that too.
+  # Services and their endpoints, for the Service proxy, LoadBalancer IPs and egress policies.
   - apiGroups: [""]
     resources: [services]
     verbs: [get, list, watch]
@@ -62,11 +62,11 @@ rules:
   - apiGroups: [fabric.cni.dev]
     resources: [networks]
     verbs: [get, list, watch, patch]
-  # What became of them.
+  # Their status.
   - apiGroups: [fabric.cni.dev]
     resources: [networks/status]
     verbs: [update]
-  # Addresses for Services of type LoadBalancer, and what became of them.
+  # LoadBalancer IPs.
   - apiGroups: [fabric.cni.dev]
     resources: [addresspools]
     verbs: [list, watch]
@@ -76,7 +76,7 @@ rules:
   - apiGroups: [""]
     resources: [services/status]
     verbs: [patch]
-  # Pods that leave the cluster under fixed addresses, and what became of them.
+  # Egress IPs.
   - apiGroups: [fabric.cni.dev]
     resources: [egressaddresses]
     verbs: [list, watch]
@@ -98,15 +98,14 @@ rules:
   - apiGroups: [kubernetes.onap.io]
     resources: [onapnetworks]
     verbs: [get, list, watch, patch]
-  # What became of them.
+  # Their status.
   - apiGroups: [k8s.plugin.opnfv.org]
     resources: [networks/status, providernetworks/status, networkchainings/status]
     verbs: [patch]
   - apiGroups: [kubernetes.onap.io]
     resources: [onapnetworks/status]
     verbs: [patch]
-  # The node's own overview object, made once. Another agent may have said there that this one is away; the holder of the
-  # singletons says it of others.
+  # The node's own status object. The leader also marks those of nodes whose agent is down.
   - apiGroups: [fabric.cni.dev]
     resources: [nodenetworks]
     verbs: [list, watch, create]
@@ -129,11 +128,11 @@ metadata:
   name: fabric-node
   namespace: fabric-system
 rules:
-  # Who is there, and who holds the singletons; a released lease is deleted.
+  # Membership and leader election.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list, watch, create, patch, delete]
-  # The authority of the certificates by which agents know each other; its first agent makes it.
+  # The certificate authority for the agents' mutual TLS, which the first agent creates.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [fabric-remoting]

@@ -106,7 +106,7 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         // The old network's pods keep its VNI, so they stay apart from the new network of the same name.
         if (known is not null && known.Vni != join.Vni)
         {
-            return Decision.Reject(RejectionCode.NetworkMadeAnew, $"network {join.Network} was deleted and made anew with VNI {join.Vni}, and "
+            return Decision.Reject(RejectionCode.NetworkMadeAnew, $"network {join.Network} was recreated with VNI {join.Vni}, and "
                 + $"pods of the old one (VNI {known.Vni}) are still here: delete them first");
         }
         if (known is not null && !join.IsConfirmed && known.IsRouted == join.IsRouted

@@ -191,7 +191,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         Fault = e;
         if (!isNews)
             return;
-        report($"{Subject} can't be followed, what is known of them holds: {e.Message}");
+        report($"{Subject} can't be watched, so their last known state stays in effect: {e.Message}");
         Changed.Raise();
     }
 

@@ -134,7 +134,7 @@ public static class ServiceObjectReader
                 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) && prefix <= address.Width)
                 found.Add(new Cidr(address, prefix));
             else
-                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Short(text), "write ADDRESS/PREFIX; until then it admits nobody"));
+                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Short(text), "write ADDRESS/PREFIX; until then it admits no client"));
         }
         return [.. found.Distinct().Order()];
     }

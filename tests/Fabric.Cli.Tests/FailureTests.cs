@@ -30,7 +30,7 @@ public sealed class FailureTests
             var run = await CliBinary.RunAsync("/nonexistent.sock", "ports", "--admin-socket", path);
 
             Assert.Equal(3, run.ExitCode);
-            Assert.Contains($"no agent at {path}: nobody listens there", run.Stderr, StringComparison.Ordinal);
+            Assert.Contains($"no agent at {path}: nothing listens on it", run.Stderr, StringComparison.Ordinal);
         }
         finally
         {

@@ -103,11 +103,11 @@ public sealed partial class OutputTests
         var at = admin.Node.Read().At;
 
         admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], TimeSpan.FromHours(72), at.AddHours(50));
-        await SaysAsync("not final: agents can go back to the last release until fabric upgrade finalize, or for 2 d 2 h");
+        await SaysAsync("not final: agents can roll back to the previous release until fabric upgrade finalize, or for 2 d 2 h");
         admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], null, null);
-        await SaysAsync("not final: agents can go back to the last release until fabric upgrade finalize");
+        await SaysAsync("not final: agents can roll back to the previous release until fabric upgrade finalize");
         admin.Node.Upgrade = new UpgradeFacts(2, IsFinal: true, [], TimeSpan.FromHours(72), null);
-        await SaysAsync("final: agents of earlier releases can't take part any more");
+        await SaysAsync("final: agents of earlier releases can no longer join");
         admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], null, null) { IsNewCluster = true };
         Assert.DoesNotContain("upgrade", (await CliBinary.RunAsync(admin.SocketPath, "status")).Stdout, StringComparison.Ordinal);
 

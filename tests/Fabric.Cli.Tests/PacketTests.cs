@@ -103,7 +103,7 @@ public sealed class PacketTests : IAsyncLifetime
         Assert.Contains("\n✓ at 2026-05-04 02:00:00.024: delivered to pod default/db on node-b, and answered\n", whole.Stdout, StringComparison.Ordinal);
         Assert.DoesNotContain("tunnel to node-a closed", whole.Stdout, StringComparison.Ordinal);
         Assert.Equal((2, ""), (none.ExitCode, none.Stdout));
-        Assert.Contains($"begins with {_whole}: name a later end", none.Stderr, StringComparison.Ordinal);
+        Assert.Contains($"from {_whole} to", none.Stderr, StringComparison.Ordinal);
     }
 
     [Fact]

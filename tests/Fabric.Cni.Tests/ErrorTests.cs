@@ -16,7 +16,7 @@ public sealed class ErrorTests
     [InlineData("GC", "CNI_PATH", "", "invalid environment: CNI_PATH is missing")]
     [InlineData("", "CNI_PATH", "", "invalid environment: CNI_COMMAND is missing")]
     [InlineData("FROB", "CNI_PATH", "",
-        "invalid environment: CNI_COMMAND 'FROB' is none of ADD, DEL, CHECK, GC, STATUS, VERSION")]
+        "invalid environment: CNI_COMMAND 'FROB' is not one of ADD, DEL, CHECK, GC, STATUS, VERSION")]
     [InlineData("ADD", "CNI_IFNAME", "a/b",
         "invalid environment: CNI_IFNAME: interface name 'a/b' may not hold '/', ':', blanks or non-ASCII characters")]
     [InlineData("ADD", "CNI_CONTAINERID", "-x",

@@ -40,7 +40,7 @@ internal sealed class AddressChapter(Report report, LabApi api, LabUnderlay wire
                   clusterIPs: [10.96.0.81]
                   ports: [{name: echo, port: {{Port}}, targetPort: {{TcpEcho.Port}}, nodePort: 30081}]
                 """);
-            await Wait.UntilAsync(() => nodes.Any(Holds), $"a node answers for {Address}", Long, cancellationToken);
+            await Wait.UntilAsync(() => nodes.Any(Holds), $"a node announces {Address}", Long, cancellationToken);
             var holder = nodes.First(Holds);
             // The pods of the machine that is to die would be missing too.
             api.Apply($$"""
@@ -57,7 +57,7 @@ internal sealed class AddressChapter(Report report, LabApi api, LabUnderlay wire
             var died = Stopwatch.GetTimestamp();
             var isBack = await report.DoAsync($"{holder.Name} dies, and the client goes on asking", () => Wait.HoldsAsync(Answers, Long, cancellationToken));
             report.Expect(isBack, $"the client has its answers again after {Report.Seconds(Stopwatch.GetElapsedTime(died))}, "
-                + $"by {nodes.FirstOrDefault(n => n != holder && Holds(n))?.Name ?? "nobody"}");
+                + $"by {nodes.FirstOrDefault(n => n != holder && Holds(n))?.Name ?? "no node"}");
             report.Command("fabric addresses", nodes.First(n => n != holder).Fabric("addresses"));
             report.Line();
             wire.SetConnected(holder.Lab, connected: true);

@@ -26,10 +26,10 @@ internal sealed class Demo(Report report, Store store)
         report.Heading("4. ovs-vswitchd of node-b is stopped and started");
         await faults.RestartSwitchAsync(nodes[1], pods);
 
-        report.Heading("5. The whole story of one pod, from the journal");
+        report.Heading("5. All events of one pod, from the journal");
         ShowStory(pods[^1]);
 
-        report.Heading("6. Somebody breaks a pod's traffic by hand, and three questions find it");
+        report.Heading("6. A flow added by hand breaks a pod's traffic, and three commands find it");
         await new Tampering(report, cancellationToken).RunAsync(nodes[2], nodes[0], pods);
 
         report.Heading("7. The agents are one cluster: one is killed, and another takes over its part");

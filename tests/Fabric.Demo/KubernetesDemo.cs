@@ -48,7 +48,7 @@ internal sealed class KubernetesDemo(Report report)
                 .RunAsync(_nodes[0], _pods[^1], _pods[0].Sandbox, _pods[PodsPerNode].Sandbox);
             report.Heading("4. Policies are tested before they are applied, and say why they drop");
             await new PolicyChapter(report, api, cancellationToken).RunAsync(_nodes);
-            report.Heading("5. The machine dies that answers for a Service's address");
+            report.Heading("5. The node that announces a LoadBalancer IP dies");
             await new AddressChapter(report, api, wire, cancellationToken).RunAsync(_nodes, _pods, node => node.StartAgent(WithoutKubeProxy));
             await KillAsync(cancellationToken);
             await DeleteAsync(api, cancellationToken);

@@ -41,14 +41,14 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
 
         var path = Path.Combine(asked.Folder, "policy.yaml");
         await File.WriteAllTextAsync(path, $"{DefaultDeny}\n---\n{Allowance}\n", cancellationToken);
-        report.Line("\n   From now on, only web is to reach db, and nobody any other pod in shop. Whom would that cut off?");
+        report.Line("\n   Only web is to reach db, and all other ingress in shop is to be denied. Which connections would that cut?");
         report.Command("cat policy.yaml", await File.ReadAllTextAsync(path, cancellationToken));
         var tested = Ask(asked, "fabric policy test -f policy.yaml", "policy", "test", "-f", path);
         report.Expect(tested.Contains("shop/cron  shop/db", StringComparison.Ordinal) && !tested.Contains("shop/web ", StringComparison.Ordinal),
             "cron would lose the database, and web would not; nothing has changed yet");
 
         api.Apply(DefaultDeny);
-        report.Expect(await BecomesAsync(() => !Pings(web, db) && !Pings(cron, db)), "default-deny is applied: nobody reaches db");
+        report.Expect(await BecomesAsync(() => !Pings(web, db) && !Pings(cron, db)), "default-deny is applied: no pod reaches db");
         var denied = DateTimeOffset.UtcNow;
         api.Apply(Allowance);
         report.Expect(await BecomesAsync(() => Pings(web, db)) && !Pings(cron, db), "the policy db is applied too: web reaches it again, and cron does not");

@@ -45,7 +45,7 @@ internal sealed class ServiceChapter(Report report, LabApi api, LabNamespace out
             report.Command("fabric services", node.Fabric("services"));
 
             PutEndpoints();
-            report.Expect(await BecomesAsync(() => !Answers(client.Pod.Network!, ClusterIp, Port)), "its pods are gone, and nobody is answered any more");
+            report.Expect(await BecomesAsync(() => !Answers(client.Pod.Network!, ClusterIp, Port)), "its pods are gone, and connections fail");
             var (from, to) = ($"{Namespace}/{client.Pod.Name}", $"{Namespace}/web");
             var why = client.Node.Ask("why", from, to, "--since", "10m");
             report.Command($"fabric why {from} {to} --since 10m", why);

@@ -42,7 +42,7 @@ internal sealed class Tampering(Report report, CancellationToken cancellationTok
     {
         var flow = $"table=110,priority=999,ip,nw_dst={to.Address},actions=drop";
         node.Ofctl("-O", "OpenFlow15", "add-flow", Node.Bridge, flow);
-        report.Line($"   somebody types: ovs-ofctl add-flow {Node.Bridge} '{flow}'");
+        report.Line($"   by hand: ovs-ofctl add-flow {Node.Bridge} '{flow}'");
         return $"table=110, priority=999,ip,nw_dst={to.Address}";
     }
 

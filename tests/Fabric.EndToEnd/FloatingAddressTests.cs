@@ -212,21 +212,21 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
         await FabricTool.UntilJournalledAsync(first, "default/shop", $":{HostServiceLab.PodPort}");
         var before = DateTimeOffset.UtcNow.ToString("O", CultureInfo.InvariantCulture);
         (await FabricTool.RunAsync(lab.First, "node", "drain", first.Lab.Name)).MustEndWith(0);
-        await ToldAsync("addresses", $"node {first.Lab.Name} may not any more: it is drained");
+        await ToldAsync("addresses", $"node {first.Lab.Name} is no longer eligible: it is drained");
         var now = (await HolderAsync()).Lab.Name;
         Assert.NotEqual(first.Lab.Name, now);
-        Assert.Contains($"{first.Lab.Name} may not answer: it is drained", await AskAsync("addresses"), StringComparison.Ordinal);
+        Assert.Contains($"{first.Lab.Name} may not announce: it is drained", await AskAsync("addresses"), StringComparison.Ordinal);
 
         Assert.Matches($@"{Address} +Service default/shop +{first.Lab.Name} ", await AskAsync("addresses", "--at", before));
         var why = await AskAsync("why", Address);
-        Assert.Contains($"{Address} is Service default/shop's, and node {now} answers for it", why, StringComparison.Ordinal);
+        Assert.Contains($"{Address} is Service default/shop's, and node {now} announces it", why, StringComparison.Ordinal);
         Assert.Contains("address pool public has ", why, StringComparison.Ordinal);
         var trace = await AskAsync(
             ["trace", ServiceLab.Outside, Address, "--port", "80", .. lab.Nodes.SelectMany(n => new[] { "--journal", n.JournalPath })]);
-        Assert.Contains($"node {now} answers for {Address}: ", trace, StringComparison.Ordinal);
+        Assert.Contains($"node {now} announces {Address}: ", trace, StringComparison.Ordinal);
         Assert.Contains("✓ delivered to pod ", trace, StringComparison.Ordinal);
         await LabWait.UntilAsync(async () => (await lab.Api.ListAsync(EventObject.Resource, ObjectQuery.All, 1_000, null, null, default)).Items.Any(
-            e => e.Reason == "FabricAddressPlaced" && e.Message.StartsWith($"node {now} answers for {Address}: ", StringComparison.Ordinal)),
+            e => e.Reason == "FabricAddressPlaced" && e.Message.StartsWith($"node {now} announces {Address}: ", StringComparison.Ordinal)),
             "the Service has an Event about it", Long);
         (await FabricTool.RunAsync(lab.First, "node", "undrain", first.Lab.Name)).MustEndWith(0);
     });

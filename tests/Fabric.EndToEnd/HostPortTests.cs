@@ -70,7 +70,7 @@ public sealed class HostPortTests(HostPortLab lab) : IClassFixture<HostPortLab>
 
         var refused = (await second.Call("ADD").RunAsync()).MustFail(110);
 
-        Assert.Contains($"7081/tcp leads to pod default/{holder.ContainerId}", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"7081/tcp is in use by pod default/{holder.ContainerId}", refused.Message, StringComparison.Ordinal);
         Assert.Equal(["lo"], LinksOf(second));
         Assert.Equal(holder.Added!.Stdout, (await holder.Call("ADD").RunAsync()).MustSucceed().Stdout);
         (await holder.DelAsync()).MustSucceed();

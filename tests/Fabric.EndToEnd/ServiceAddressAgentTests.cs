@@ -50,7 +50,7 @@ public sealed class ServiceAddressAgentTests(HostServiceLab lab) : IClassFixture
             Assert.Equal(("public", 1, 13), ($"{answer["pools"]![0]!["pool"]}", (int)answer["pools"]![0]!["used"]!, (int)answer["pools"]![0]!["free"]!));
         }
 
-        Assert.Contains($"{Address} of address pool public was given to Service default/shop",
+        Assert.Contains($"{Address} of address pool public was assigned to Service default/shop",
             (await FabricTool.RunAsync(lab.Second, "events", "--kind", "observed")).MustEndWith(0).Stdout, StringComparison.Ordinal);
 
         // The agent with the singletons is one of these.

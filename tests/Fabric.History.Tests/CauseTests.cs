@@ -111,7 +111,7 @@ public sealed class CauseTests
     {
         var finding = Assert.Single(await ExplainAsync("10.244.1.3", Story.Start.AddSeconds(70)));
 
-        Assert.Contains("rests in pool/fabric-v4 until 2026-05-04T03:04:01.013Z", finding.Text, StringComparison.Ordinal);
+        Assert.Contains("is quarantined in pool/fabric-v4 until 2026-05-04T03:04:01.013Z", finding.Text, StringComparison.Ordinal);
         Assert.Equal("detach requested: CNI DEL", finding.Chain.Origin!.Text);
     }
 

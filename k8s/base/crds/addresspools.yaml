@@ -29,17 +29,17 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Addresses that Services of type LoadBalancer and EgressAddresses get.
+          description: A pool of LoadBalancer IPs and egress IPs.
           required: [spec]
           properties:
             spec:
               type: object
-              description: Which addresses, and for whom. After a change, all keep what they have. A pool that names Services or EgressAddresses is only for what it names.
+              description: The addresses and who may use them. A pool that selects only Services, or only EgressAddresses, serves only that kind. Changes do not revoke assigned addresses.
               required: [addresses]
               properties:
                 addresses:
                   type: array
-                  description: CIDRs, ranges FIRST-LAST and single addresses of both families. Network and broadcast addresses of a CIDR and of the nodes' subnets are left out.
+                  description: CIDRs, ranges (FIRST-LAST) and single addresses, IPv4 and IPv6. Network and broadcast addresses of these CIDRs and of the nodes' subnets are never assigned.
                   minItems: 1
                   maxItems: 64
                   items:
@@ -48,7 +48,7 @@ spec:
                     pattern: '^[0-9a-fA-F:.]+(/[0-9]{1,3}| *- *[0-9a-fA-F:.]+)?$'
                 namespaces:
                   type: array
-                  description: Only Services of these namespaces get them; without it those of all.
+                  description: Limits the pool to Services in these namespaces. The default is all namespaces.
                   maxItems: 256
                   items:
                     type: string
@@ -56,7 +56,7 @@ spec:
                     pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'
                 serviceSelector:
                   type: object
-                  description: Only Services with such labels get them; without it all.
+                  description: Limits the pool to Services with these labels. The default is all Services.
                   properties:
                     matchLabels:
                       type: object
@@ -75,7 +75,7 @@ spec:
                             items: {type: string}
                 egressSelector:
                   type: object
-                  description: EgressAddresses with such labels get them; an empty one means all.
+                  description: Selects the EgressAddresses that may use the pool. An empty selector selects all.
                   properties:
                     matchLabels:
                       type: object
@@ -94,7 +94,7 @@ spec:
                             items: {type: string}
                 nodeSelector:
                   type: object
-                  description: Only nodes with such labels announce them; without it all.
+                  description: Selects the nodes that may announce the addresses. The default is all nodes.
                   properties:
                     matchLabels:
                       type: object
@@ -113,7 +113,7 @@ spec:
                             items: {type: string}
                 interfaces:
                   type: array
-                  description: A node announces them on the first of these interfaces that has a link; without it on the interface whose subnet has them.
+                  description: A node announces the addresses on the first of these interfaces whose link is up. The default is the interface whose subnet contains the address.
                   maxItems: 16
                   items:
                     type: string
@@ -122,10 +122,10 @@ spec:
                 priority:
                   type: integer
                   format: int32
-                  description: Of several pools for an object, the one with the highest priority gives first, then the first by name; 0 if left out.
+                  description: If several pools match, the highest priority is used first, then the first name. The default is 0.
             status:
               type: object
-              description: What became of it; written by Fabric.
+              description: The observed state, written by Fabric.
               properties:
                 observedGeneration:
                   type: integer
@@ -133,14 +133,14 @@ spec:
                 used:
                   type: integer
                   format: int32
-                  description: How many of its addresses are in use.
+                  description: The number of assigned addresses.
                 free:
                   type: integer
                   format: int64
-                  description: How many it can give now; those that came back a short time ago are not counted.
+                  description: The number of free addresses, without quarantined ones.
                 conditions:
                   type: array
-                  description: Ready says in its reason and message what is wrong and what to do.
+                  description: The condition Ready. If it is False, its message names the cause and the remedy.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

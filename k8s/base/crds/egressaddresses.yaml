@@ -28,17 +28,17 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Pods that leave the cluster under a fixed address, wherever they run.
+          description: An egress IP, which is a fixed source address for traffic from the selected pods to destinations outside the cluster.
           required: [spec]
           properties:
             spec:
               type: object
-              description: Which pods, and under which addresses. They never leave under another one.
+              description: The pods and their egress IPs.
               required: [namespaceSelector]
               properties:
                 namespaceSelector:
                   type: object
-                  description: The pods' namespaces, by their labels; an empty one selects all.
+                  description: Selects the pods' namespaces. An empty selector selects all.
                   properties:
                     matchLabels:
                       type: object
@@ -58,7 +58,7 @@ spec:
                             items: {type: string, maxLength: 63, pattern: '^[A-Za-z0-9_.-]*$'}
                 podSelector:
                   type: object
-                  description: The pods in these namespaces, by their labels; without it all.
+                  description: Selects pods in these namespaces. The default is all pods.
                   properties:
                     matchLabels:
                       type: object
@@ -78,7 +78,7 @@ spec:
                             items: {type: string, maxLength: 63, pattern: '^[A-Za-z0-9_.-]*$'}
                 addresses:
                   type: array
-                  description: At most one address of each family, which a pool for it must have. Without it, any of a pool.
+                  description: At most one address of each IP family, from a matching AddressPool. The default is any free address of each family.
                   maxItems: 2
                   items:
                     type: string
@@ -86,21 +86,21 @@ spec:
                     pattern: '^[0-9a-fA-F:.]+$'
             status:
               type: object
-              description: What became of it; written by Fabric.
+              description: The observed state, written by Fabric.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
                 addresses:
                   type: array
-                  description: The addresses that it has.
+                  description: The assigned egress IPs.
                   items: {type: string}
                 node:
                   type: string
-                  description: The node that has them now.
+                  description: The node that announces them.
                 conditions:
                   type: array
-                  description: Ready says in its reason and message what is wrong and what to do.
+                  description: The condition Ready. If it is False, its message names the cause and the remedy.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -24,7 +24,7 @@ spec:
         - name: Stream
           type: string
           jsonPath: .spec.stream
-          description: The stream whose it is.
+          description: The stream's name.
         - name: Last
           type: integer
           jsonPath: .spec.last

@@ -29,16 +29,16 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A virtual network that the cluster is to have. Pods join it by the key "network" of their CNI configuration.
+          description: A virtual network. Pods join it with the annotation fabric.cni.dev/network, or with the key "network" of their CNI configuration.
           required: [spec]
           x-kubernetes-validations:
-            # Before it has a VNI a spec that was declined can be put right.
+            # A rejected spec can be corrected until the network has a VNI.
             - rule: "!has(oldSelf.status) || !has(oldSelf.status.vni) || self.spec == oldSelf.spec"
-              message: a network is never changed; delete it once no pod uses it and make it anew
+              message: a network is immutable; recreate it once no pod uses it
           properties:
             spec:
               type: object
-              description: What the network is to be; fixed once the status has a VNI.
+              description: The network's settings. They are immutable once the status has a VNI.
               required: [subnets]
               properties:
                 vni:
@@ -46,13 +46,13 @@ spec:
                   format: int64
                   minimum: 1
                   maximum: 16777214
-                  description: The identifier on the wire. Without it the next one that was never given.
+                  description: The tunnel identifier. The default is the next one that was never assigned.
                 routed:
                   type: boolean
-                  description: Joins it with all other routed networks, by their gateways. Without it the network is isolated.
+                  description: Routes between this and all other routed networks. By default the network is isolated.
                 subnets:
                   type: array
-                  description: The network's addresses, one subnet of each family. Only those of routed networks may not overlap.
+                  description: At most one subnet of each IP family. Subnets of different networks may overlap, unless both are routed.
                   minItems: 1
                   maxItems: 2
                   items:
@@ -66,12 +66,12 @@ spec:
                         pattern: '^[0-9a-fA-F:.]+/[0-9]{1,3}$'
                       gateway:
                         type: string
-                        description: An address that no pod gets and no host has; the first one if left out.
+                        description: The gateway address, which is never assigned to a pod. The default is the subnet's first address.
                         maxLength: 39
                         pattern: '^[0-9a-fA-F:.]+$'
                       excluded:
                         type: array
-                        description: Addresses and CIDRs that no pod gets.
+                        description: Addresses and CIDRs that are never assigned to a pod.
                         maxItems: 64
                         items:
                           type: string
@@ -82,10 +82,10 @@ spec:
                         format: int32
                         minimum: 1
                         maximum: 126
-                        description: What a node takes at once, in bits; 26 if left out, 120 for IPv6, and never more than the subnet.
+                        description: The prefix length of each node's block. The default is 26, or 120 for IPv6, or the whole subnet if that is smaller.
             status:
               type: object
-              description: What became of it; written by Fabric.
+              description: The observed state, written by Fabric.
               properties:
                 observedGeneration:
                   type: integer
@@ -93,18 +93,18 @@ spec:
                 vni:
                   type: integer
                   format: int64
-                  description: The network with this VNI is this object's.
+                  description: The network's VNI.
                 subnets:
                   type: array
-                  description: What the network has.
+                  description: The subnets in effect.
                   items: {type: string}
                 nodes:
                   type: integer
                   format: int32
-                  description: How many nodes have addresses of it; up to ten seconds old.
+                  description: The number of nodes that have addresses of the network. It may be ten seconds old.
                 conditions:
                   type: array
-                  description: Ready says in its reason and message what is wrong and what to do.
+                  description: The condition Ready. If it is False, its message names the cause and the remedy.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -34,8 +34,8 @@ spec:
         openAPIV3Schema:
           type: object
           description: >-
-            What a node's agent says of itself, under the node's name. Written by the agent when it changes, at most every 30 s.
-            If the agent is away, the condition Ready says so, and the rest is what it said last.
+            The network status of a node, named like the node. Its agent writes it on changes, at most every 30 s.
+            While the agent is down, the condition Ready reports that, and all other fields keep their last values.
           properties:
             status:
               type: object
@@ -44,12 +44,12 @@ spec:
                   type: array
                   maxItems: 2
                   items: {type: string}
-                  description: The node's blocks of the default network.
+                  description: The node's pod CIDRs.
                 vteps:
                   type: array
                   maxItems: 2
                   items: {type: string}
-                  description: The ends of its tunnels.
+                  description: The node's tunnel endpoint addresses.
                 overlay:
                   type: string
                   enum: [vxlan, geneve, gre]
@@ -61,11 +61,11 @@ spec:
                 attachments:
                   type: integer
                   minimum: 0
-                  description: How many interfaces of pods the node holds.
+                  description: The number of pod interfaces on the node.
                 agentVersion: {type: string}
                 peers:
                   type: object
-                  description: The other nodes, as the cluster's membership has them.
+                  description: The number of other nodes in each membership state.
                   properties:
                     up: {type: integer, minimum: 0}
                     leaving: {type: integer, minimum: 0}
@@ -75,11 +75,11 @@ spec:
                     failing:
                       type: integer
                       minimum: 0
-                      description: How many are unreachable or down, or have a path that BFD finds broken.
+                      description: Nodes that are unreachable or down, or whose BFD session is down.
                 failingPeers:
                   type: array
                   maxItems: 20
-                  description: The first of them by name.
+                  description: The first 20 failing nodes by name, with reason and time.
                   items:
                     type: object
                     required: [node, reason]
@@ -94,9 +94,7 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    Ready: whether pods can be attached. ClusterStore: whether the cluster's store answers; pods are attached without it
-                    too. Installed: the files that the agent has put where the container runtime looks, or why it could
-                    not. PodsLeftBehind: only there if pods of before its installation run without a network.
+                    Ready, ClusterStore, AgentsReachable and Installed; and while they apply, ConnectionPressure, FlowsRefused and PodsLeftBehind.
                   items:
                     type: object
                     required: [type, status]

@@ -35,7 +35,7 @@ public static class TaskGroup
             catch (OperationCanceledException e)
             {
                 // Nobody asked for this cancellation. Callers must not mistake it for an orderly end.
-                failure ??= new InvalidOperationException($"a task ended as cancelled, but nobody had cancelled it: {e.Message}", e);
+                failure ??= new InvalidOperationException($"a task ended as cancelled, but no cancellation was requested: {e.Message}", e);
             }
             catch (Exception e)
             {

@@ -9,5 +9,5 @@ internal static class AddressesCommand
     public static Command Make(CommonOptions common) => new StateCommand<AddressesAnswer>(common, AdminPaths.Addresses, json => json.AddressesAnswer,
             (past, _, cancellationToken) => past.AddressesAsync(cancellationToken),
             (answer, parsed, output) => AddressesView.Write(answer, parsed.GetValue(common.Verbose), output))
-        .Make("addresses", "Lists the addresses that belong to the cluster: who has each, which node answers for it, and why.");
+        .Make("addresses", "Lists the LoadBalancer IPs and egress IPs, each with its owner and its announcing node.");
 }

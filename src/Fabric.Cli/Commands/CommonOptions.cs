@@ -20,7 +20,7 @@ internal sealed class CommonOptions
 
     public Option<string> Output { get; } = new("--output", "-o")
     {
-        Description = "table is for people, json for programs: one document, or one event on each line",
+        Description = "The output format. json is one document, or one line per event",
         HelpName = "table|json",
         Recursive = true,
         DefaultValueFactory = _ => "table",

@@ -38,7 +38,7 @@ internal sealed class DiffCommand(CommonOptions common)
         var to = HistoryOptions.Bound(parsed.GetValue(_to), _to.Name, now);
         NodeName? node = parsed.GetValue(_node) is not { } name ? null
             : NodeName.TryParse(name, null, out var known) ? known
-            : throw new CommandException(ExitCode.Usage, $"--node '{name}' is no node's name: {NodeName.Fault(name)}");
+            : throw new CommandException(ExitCode.Usage, $"--node '{name}' is not a valid node name: {NodeName.Fault(name)}");
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
         var answer = await NodeDifference.BetweenAsync(
             history, from, to, new DiffScope(parsed.GetValue(_pod), node, parsed.GetValue(_flows)), cancellationToken);

@@ -31,8 +31,8 @@ internal sealed class EventsCommand(CommonOptions common)
         Description = $"Show one kind: {string.Join(", ", EventQuery.StreamKinds)}, or an event's name such as attachment-ready",
         HelpName = "KIND",
     };
-    private readonly Option<string?> _since = new("--since") { Description = "Show events from then on: 10m ago, 2026-05-04T03:02:01Z or #1234", HelpName = "WHEN" };
-    private readonly Option<string?> _until = new("--until") { Description = "Show events up to then", HelpName = "WHEN" };
+    private readonly Option<string?> _since = new("--since") { Description = "Show events since this time: 10m ago, 2026-05-04T03:02:01Z or #1234", HelpName = "WHEN" };
+    private readonly Option<string?> _until = new("--until") { Description = "Show events up to this time", HelpName = "WHEN" };
     private readonly Option<int> _limit = new("--limit", "-n")
     {
         Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}",

@@ -16,9 +16,9 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
         {
             Subcommand("flow", "COOKIE|MATCH", "Shows why a flow is on the bridge. Name it by its cookie, by parts of its match, or by a line of a dump.", FlowAsync,
                 "fabric explain flow ip,nw_dst=10.244.1.3", "fabric explain flow 0xf300a1b2c3d4e5f6 --at 02:55"),
-            Subcommand("port", "POD|ID|IF", "Shows why a pod's interface is as it is. Name the pod, the container's id, or the interface on the host.",
+            Subcommand("port", "POD|ID|IF", "Shows the events that created or changed a pod's interface. Name the pod, the container's id, or the interface on the host.",
                 PortAsync, "fabric explain port default/web-0", "fabric explain port fab4f1d3f3b0c5e --at -10m"),
-            Subcommand("ip", "ADDRESS", "Shows who has an address and since when: a pod, a Service, this node, another node, or nobody.", AddressAsync,
+            Subcommand("ip", "ADDRESS", "Shows the owner of an address (a pod, a Service or a node), and since when.", AddressAsync,
                 "fabric explain ip 10.244.1.3"),
         };
         var drop = TraceCommand.MakeExplainDrop(common);

@@ -75,9 +75,9 @@ internal static class FabricCommand
         var common = new CommonOptions();
         var root = new RootCommand(
             """
-            Shows the state and the history of a Fabric node, removes nodes from the cluster, and makes virtual networks.
+            Shows the state and the history of a Fabric node, removes nodes from the cluster, and creates virtual networks.
 
-            Exit codes: 0 success, 1 something is wrong with what was asked about, 2 wrong usage, 3 the agent or Open vSwitch can't be reached,
+            Exit codes: 0 success, 1 the result is negative, 2 wrong usage, 3 the agent or Open vSwitch can't be reached,
             4 tested policies would cut connections.
             """)
         {
@@ -95,7 +95,7 @@ internal static class FabricCommand
             examples[command] = lines;
         }
 
-        Add(Answer(common, "status", "Shows the node's state on one page. Exit code 1: the node is not ready.",
+        Add(Answer(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
             AdminPaths.Status, json => json.StatusAnswer,
             StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Wrong),
             "fabric status", "fabric status --all-nodes");

@@ -11,7 +11,7 @@ internal static class IpCommand
     {
         var question = new PastQuestion(common);
         var asked = new Argument<string>("address") { HelpName = "ADDRESS" };
-        var history = new Command("history", "Lists who has held one of this node's addresses, when, and why each holder lost it.") { asked };
+        var history = new Command("history", "Lists the pods that have had one of this node's addresses, when, and why each released it.") { asked };
         question.AddTo(history, hasMoment: false);
         history.SetAction(async (parsed, cancellationToken) =>
         {

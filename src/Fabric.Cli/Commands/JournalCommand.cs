@@ -78,7 +78,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         };
         var secret = new Option<string?>("--redact-key")
         {
-            Description = "Bundles made with the same key have the same replacements. Keep the key secret", HelpName = "TEXT",
+            Description = "Bundles exported with the same key have the same replacements. Keep the key secret", HelpName = "TEXT",
         };
         var command = new Command("export", "Writes the journal or a part of it to one file, which other machines can read.")
         {

@@ -30,7 +30,7 @@ internal sealed partial class OperationCommands
         };
         var gateway = new Option<string?>("--gateway")
         {
-            Description = "The gateway that pods see; it answers ARP only. Default: each subnet's first address", HelpName = "IP[,IP6]",
+            Description = "The pods' gateway address. Default: each subnet's first address", HelpName = "IP[,IP6]",
         };
         var exclude = new Option<string?>("--exclude") { Description = "Addresses and CIDRs that no pod may get", HelpName = "A[,B…]" };
         var vni = new Option<int?>("--vni") { Description = "The network's VNI. Default: the next free one from 4096 up", HelpName = "N" };
@@ -38,7 +38,7 @@ internal sealed partial class OperationCommands
         {
             Description = "The size of each node's block. Default: 26, and 120 for IPv6", HelpName = "N[,N6]",
         };
-        var routed = new Option<bool>("--routed") { Description = "Join it with all other routed networks, by their gateways. Default: it is isolated" };
+        var routed = new Option<bool>("--routed") { Description = "Route between this and all other routed networks. Default: isolated" };
         var create = Make("create", "Creates a virtual network. It can't be changed afterwards.", AdminPaths.CreateNetwork,
             parsed =>
             [

@@ -40,9 +40,9 @@ internal sealed partial class OperationCommands(CommonOptions common, Action<Com
 
     public Command Upgrade()
     {
-        var finalize = Make("finalize", "Makes the cluster's upgrade final: no agent can go back to the last release. Refused while a node still runs that one, "
-            + "or is not reached.", AdminPaths.FinalizeUpgrade, _ => [], "fabric upgrade finalize");
-        var upgrade = new Command("upgrade", "Ends upgrades. fabric status says whether one is final.") { finalize };
+        var finalize = Make("finalize", "Finalizes the cluster's upgrade, after which no agent can roll back. Refused while a node runs the previous release "
+            + "or is unreachable.", AdminPaths.FinalizeUpgrade, _ => [], "fabric upgrade finalize");
+        var upgrade = new Command("upgrade", "Finalizes upgrades. fabric status shows whether one is pending.") { finalize };
         add(upgrade, ["fabric upgrade finalize"]);
         return upgrade;
     }

@@ -29,7 +29,7 @@ internal sealed class PoliciesCommand
     {
         var policies = new PoliciesCommand(common);
         var command = policies._state.Make("policies",
-            "Lists the policies on this node's pods: who may reach them, what each rule has met, and what was dropped.");
+            "Lists the policies that select this node's pods, with their rules, packet counters and drops.");
         command.Add(policies._of);
         command.SetAction(policies.RunAsync);
         return command;

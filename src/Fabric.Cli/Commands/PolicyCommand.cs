@@ -50,7 +50,7 @@ internal sealed class PolicyCommand(CommonOptions common)
             $"""
             Shows which connections policies would cut, and which they would newly allow, before they are applied. It changes nothing.
 
-            It judges the connections of all nodes that there are now and have been in the last day.
+            It evaluates the connections that all nodes have recorded in the last day.
             Exit code {ExitCode.WouldCut}: a connection would be cut. {ExitCode.Unreachable}: none that is known would be, but a node did not answer.
             """)
         {

@@ -26,7 +26,7 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
 
     private readonly Option<string> _since = new("--since")
     {
-        Description = "Fetch from other nodes what has been since then: 1h ago, 02:30, 2026-05-04T03:02:01Z",
+        Description = "Fetch other nodes' events since this time: 1h ago, 02:30, 2026-05-04T03:02:01Z",
         HelpName = "WHEN",
         DefaultValueFactory = _ => "1d",
     };
@@ -35,7 +35,7 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
 
     private Command Make()
     {
-        var command = new Command(Name, "Serves a page for a browser on this machine: the network at any moment, and why it was so. It ends with the command.")
+        var command = new Command(Name, "Serves the web UI on this machine's loopback address, until Ctrl-C.")
         {
             _history.Journals, _since, _port,
         };

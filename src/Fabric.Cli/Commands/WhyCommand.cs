@@ -9,11 +9,11 @@ internal sealed class WhyCommand(CommonOptions common)
     private readonly PacketOptions _packet = new(mayBeAlone: true);
     private readonly Option<string> _since = new("--since")
     {
-        Description = "Where to begin: 1h ago, 02:30, 2026-05-04T03:02:01Z or event #1234",
+        Description = "The start of the time range: 1h ago, 02:30, 2026-05-04T03:02:01Z or event #1234",
         HelpName = "WHEN",
         DefaultValueFactory = _ => "1h",
     };
-    private readonly Option<string?> _until = new("--until") { Description = "Where to end. Default: now", HelpName = "WHEN" };
+    private readonly Option<string?> _until = new("--until") { Description = "The end of the time range. Default: now", HelpName = "WHEN" };
     private readonly Option<bool> _noConfirm = new("--no-confirm")
     {
         Description = "Don't confirm each change with a private Open vSwitch; this is faster",
@@ -24,8 +24,8 @@ internal sealed class WhyCommand(CommonOptions common)
     private Command Make()
     {
         var command = new Command("why",
-            "Shows the events that made a packet arrive or be dropped, with their causes and remedies. Exit code 1: it is not answered at the end. "
-            + "Of an address alone, it shows who has it, and why.")
+            "Shows the events that made a packet arrive or be dropped, with their causes and remedies. Exit code 1: it gets no reply at the end of the range. "
+            + "With a single address, it shows that address's owner.")
         {
             _since, _until, _history.Journals, _noConfirm,
         };

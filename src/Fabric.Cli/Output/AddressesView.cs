@@ -10,21 +10,21 @@ internal static class AddressesView
 
     public static void Write(AddressesAnswer a, bool verbose, TextWriter output)
     {
-        var pools = new Table("POOL", "ADDRESSES", "USED", "FREE", "RESTING");
+        var pools = new Table("POOL", "ADDRESSES", "USED", "FREE", "QUARANTINED");
         foreach (var p in a.Pools)
             pools.Add(p.Pool, Words.List(p.Ranges), $"{p.Used}",
                 p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Resting}");
         pools.Write(output);
         output.Write("\n");
         // The reason comes last: a terminal may cut it.
-        var addresses = new Table(["ADDRESS", "HOLDER", .. verbose ? (string[])["POOL", "GIVEN", "ONLY AT"] : [], "NODE", "SINCE", "BECAUSE"]);
+        var addresses = new Table(["ADDRESS", "OWNER", .. verbose ? (string[])["POOL", "ASSIGNED", "CANDIDATES"] : [], "NODE", "SINCE", "BECAUSE"]);
         foreach (var e in a.Addresses)
         {
             var isUsed = e.State == "used";
             string[] more = verbose ? [e.Pool, isUsed ? Words.Time(e.Since, a.At) : "", e.Place?.Among is { } among ? Words.List(among) : ""] : [];
             addresses.Add(isUsed
                 ? [e.Address.ToString(), e.Holder.ToString(), .. more, e.Place?.Node?.Value, Words.Time(e.Place?.Since, a.At), e.Place?.Reason ?? "not known yet"]
-                : [e.Address.ToString(), "", .. more, "", Words.Time(e.Since, a.At), $"it rests: {e.Holder} had it last"]);
+                : [e.Address.ToString(), "", .. more, "", Words.Time(e.Since, a.At), $"quarantined: {e.Holder} had it last"]);
         }
         addresses.Write(output, Terminal.Columns(verbose));
         if (verbose)
@@ -50,7 +50,7 @@ internal static class AddressesView
         {
             var names = string.Join(", ", others.Take(MostNodesNamed).Select(n => n.Node));
             output.Write($"{names}{(others.Count() > MostNodesNamed ? $" and {others.Count() - MostNodesNamed} more" : "")} "
-                + $"{(others.Key.State == "failed" ? "can't" : "may not")} answer: {others.Key.Reason}\n");
+                + $"{(others.Key.State == "failed" ? "can't" : "may not")} announce: {others.Key.Reason}\n");
         }
     }
 }

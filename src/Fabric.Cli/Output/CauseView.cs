@@ -48,7 +48,7 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
 
     public void Write(AddressHeld a)
     {
-        var table = new Table("FROM", "TO", "POD", "HOLDER", "POOL", "GIVEN BACK BECAUSE");
+        var table = new Table("FROM", "TO", "POD", "OWNER", "POOL", "RELEASED BECAUSE");
         foreach (var h in a.Holders)
         {
             table.Add(h.From is null ? "before the horizon" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),

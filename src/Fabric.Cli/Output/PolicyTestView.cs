@@ -15,7 +15,7 @@ internal static class PolicyTestView
     public static void Write(PolicyTestAnswer a, ImmutableArray<string> others, TextWriter output)
     {
         if (!others.IsEmpty)
-            output.Write($"left out, because they are no policies: {string.Join(", ", others)}\n");
+            output.Write($"left out, because they are not policies: {string.Join(", ", others)}\n");
         foreach (var p in a.Policies)
         {
             output.Write(p.Pods == 0
@@ -37,7 +37,7 @@ internal static class PolicyTestView
             var pods = opened.Select(o => o.Pod).ToArray();
             output.Write($"+ no NetworkPolicy would isolate {string.Join(", ", pods.Take(FewPods))}{(pods.Length > FewPods ? $" and {pods.Length - FewPods} more" : "")}"
                 + $" for {Names.Of(opened.Key)} any more: "
-                + (opened.Key == PolicyDirection.Ingress ? "everybody would reach them\n" : "they would reach everybody\n"));
+                + (opened.Key == PolicyDirection.Ingress ? "all sources could reach them\n" : "they could reach all destinations\n"));
         }
     }
 

@@ -23,7 +23,7 @@ internal static class PolicyView
         {
             output.Write(asked is null
                 ? $"no policy selects a pod of {a.Node}\n"
-                : $"no policy on {a.Node} has to do with '{asked}': a pod that none selects is open, and a policy that selects no pod here "
+                : $"no policy on {a.Node} matches '{asked}': a pod that no policy selects is not isolated, and a policy that selects no pod here "
                     + "has no rules here\n");
             return;
         }
@@ -34,7 +34,7 @@ internal static class PolicyView
             return;
         output.Write("\n");
         foreach (var set in a.Sets)
-            output.Write($"{set.Name}: {(set.Members.IsEmpty ? "nobody" : string.Join(", ", set.Members))}\n");
+            output.Write($"{set.Name}: {(set.Members.IsEmpty ? "no match" : string.Join(", ", set.Members))}\n");
     }
 
     /// <summary>The rules in the order in which they count, each with its ports in words and the pods that it judges.</summary>

@@ -24,12 +24,12 @@ internal static class StatusView
         Line("Open vSwitch", (s.Switch.Connected, s.Switch.InStep) switch
         {
             (true, true) => $"connected{Version(s.Switch)}",
-            (true, false) => $"connected{Version(s.Switch)}, being brought in step",
+            (true, false) => $"connected{Version(s.Switch)}, syncing",
             _ => $"not connected{Version(s.Switch)}",
         });
         Line("ports", s.PortsByStage.Count == 0 ? "none" : string.Join(", ", s.PortsByStage.Select(p => $"{p.Value} {p.Key}")));
         Line("peers", $"{s.Peers}");
-        Line("flows", $"{s.FlowsProgrammed}, in step with event #{s.ReconciledOrdering} of #{s.Journal.LastOrdering}");
+        Line("flows", $"{s.FlowsProgrammed}, in sync with event #{s.ReconciledOrdering} of #{s.Journal.LastOrdering}");
         Line("journal", Journal(s));
         Line("actors", $"{s.EntitiesInMemory} alive, {s.ActorRestarts} restarts, deepest mailbox {s.MailboxDepth}");
         // Agents of earlier versions do not send this.
@@ -49,8 +49,8 @@ internal static class StatusView
             + $"singleton on {c.Singleton?.Value ?? "unknown"}";
 
     private static string Upgrade(UpgradeAnswer u, DateTimeOffset at) => u.IsFinal
-        ? "final: agents of earlier releases can't take part any more"
-        : "not final: agents can go back to the last release until fabric upgrade finalize"
+        ? "final: agents of earlier releases can no longer join"
+        : "not final: agents can roll back to the previous release until fabric upgrade finalize"
             + (u.FinalAt is { } final ? $", or for {Words.Duration(final > at ? final - at : TimeSpan.Zero)}"
                 : u.FinalAfterSeconds is { } after ? $", or until all have run this one for {Words.Duration(TimeSpan.FromSeconds(after))}" : "")
             + (u.Lagging.IsEmpty ? "" : $"; it waits for {string.Join(", ", u.Lagging)}");

@@ -37,7 +37,7 @@ internal static class Tables
         : (agent.UnreachableFrom.IsEmpty
             ? agent.Status
             : $"unreachable from {string.Join(", ", agent.UnreachableFrom)} since {Words.Time(agent.Since, at)}")
-            + (verbose ? $", seat {agent.Seat}{(agent.IsControl ? " (control)" : "")}" : "");
+            + (verbose ? $", member slot {agent.Seat}{(agent.IsControl ? " (control)" : "")}" : "");
 
     public static void Networks(NetworksAnswer a, TextWriter output)
     {
@@ -103,15 +103,15 @@ internal static class Tables
 
     public static void Ips(IpsAnswer a, TextWriter output)
     {
-        var pools = new Table("POOL", "CIDR", "USED", "FREE", "RESTING");
+        var pools = new Table("POOL", "CIDR", "USED", "FREE", "QUARANTINED");
         foreach (var p in a.Pools)
             pools.Add(p.Pool.Key, p.Cidr?.ToString(), $"{p.Used}",
                 p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Resting}");
         pools.Write(output);
         output.Write("\n");
-        var addresses = new Table("ADDRESS", "STATE", "POD", "HOLDER", "SINCE");
+        var addresses = new Table("ADDRESS", "STATE", "POD", "OWNER", "SINCE");
         foreach (var e in a.Pools.SelectMany(p => p.Addresses))
-            addresses.Add(e.Address.ToString(), e.State, e.Pod?.ToString(),
+            addresses.Add(e.Address.ToString(), e.State == "resting" ? "quarantined" : e.State, e.Pod?.ToString(),
                 e.Holder is { } holder ? Words.ShortIds(holder.ToString()) : null, Words.Time(e.Since, a.At));
         addresses.Write(output);
     }

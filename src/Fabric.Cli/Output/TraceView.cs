@@ -13,7 +13,7 @@ internal static class TraceView
     public static void Write(TraceAnswer a, bool verbose, bool hasAllNodes, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
-        output.Write($"{a.Question}\nas judged by {a.Judge}; "
+        output.Write($"{a.Question}\nevaluated by {a.Judge}; "
             + $"{string.Join(", ", a.Nodes.Select(n => $"{n.Node} at {Words.Time(n.Time, now)}, #{n.Ordering}"))}\n");
         foreach (var node in a.Nodes.Where(n => n.Gap is not null))
             output.Write($"{node.Node} recorded nothing from {Words.Time(node.Gap!.From, now)} to {Words.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");

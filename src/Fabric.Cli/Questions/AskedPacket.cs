@@ -26,7 +26,7 @@ internal static class AskedPacket
     private static PacketProtocol Kind(string protocol) =>
         Enum.GetNames<PacketProtocol>().FirstOrDefault(name => name.Equals(protocol, StringComparison.OrdinalIgnoreCase)) is { } known
             ? Enum.Parse<PacketProtocol>(known)
-            : throw new CommandException(ExitCode.Usage, $"'{protocol}' is no protocol that can be asked about: take tcp, udp, sctp or icmp");
+            : throw new CommandException(ExitCode.Usage, $"'{protocol}' is not a supported protocol: use tcp, udp, sctp or icmp");
 
     /// <summary>A pod reaches the Services of its own namespace by their names.</summary>
     private static string WithNamespace(string target, PacketEnd source) =>

@@ -26,7 +26,7 @@ internal sealed class WhyQuestion
         journals.DemandOneMoment(until);
         since = await ReachableAsync(since, journals.Histories, cancellationToken);
         if (until?.Time < since.Time || until?.Ordering < since.Ordering)
-            throw new CommandException(ExitCode.Usage, $"nothing is known of a time that ends with {until} and begins with {since}: name a later end");
+            throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
         return new WhyQuestion(await Verdicts.SinceAsync(journals.Histories, question, since, cancellationToken, until, progress), since);
     }
 

@@ -176,7 +176,7 @@ internal sealed class AgentClient : IDisposable
         var (reason, advice) = socket?.SocketErrorCode switch
         {
             SocketError.AccessDenied => ("permission denied", "Only the agent's own user may ask it: run as root."),
-            SocketError.ConnectionRefused => ("nobody listens there", NotRunning),
+            SocketError.ConnectionRefused => ("nothing listens on it", NotRunning),
             SocketError.AddressNotAvailable => ("there is no such socket", NotRunning),
             null => (e.Message, NotRunning),
             _ => (socket.Message, NotRunning),

@@ -34,7 +34,7 @@ internal static class AddressAllocator
     }
 
     private static Rejection? Refusal(State state, Command.Give give, IpAddress wished) => PoolOf(state, give, wished) is null
-        ? new Rejection(RejectionCode.AddressOutside, $"{wished} is in no address pool for it ({Pools(state, give)})")
+        ? new Rejection(RejectionCode.AddressOutside, $"{wished} is in no matching address pool ({Pools(state, give)})")
         : PublisherOf(state, give, wished) is { } publisher ? new Rejection(RejectionCode.AddressHeld, $"{wished} is in use by {publisher}")
         : IsOpen(state, wished, give) ? null
         : new Rejection(RejectionCode.AddressHeld, $"{wished} is in use by {Names(state, wished, give.Holder.Uid)}"
@@ -102,9 +102,9 @@ internal static class AddressAllocator
     {
         var ranges = RangesFor(state, give).ToImmutableArray();
         return !give.Pools.Any(state.Pools.ContainsKey)
-            ? $"no address pool is for it ({(state.Pools.IsEmpty ? "there is none" : $"there are {string.Join(", ", state.Pools.Keys)}")})"
+            ? $"no address pool matches it ({(state.Pools.IsEmpty ? "there is none" : $"there are {string.Join(", ", state.Pools.Keys)}")})"
             : ranges.IsEmpty
-            ? $"no address pool for it has {(give.IsV6 ? "IPv6" : "IPv4")} addresses ({Pools(state, give)})"
+            ? $"no matching address pool has {(give.IsV6 ? "IPv6" : "IPv4")} addresses ({Pools(state, give)})"
             : string.Create(CultureInfo.InvariantCulture, $"all {state.Count(ranges).Used} {ranges[0].First.Family} addresses for it are in use ({Pools(state, give)})");
     }
 

@@ -61,8 +61,8 @@ internal sealed class AddressAssigner(SingletonTerm term)
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"
             : m.State == MemberState.Joining ? "it is joining"
-            : m.EventLevel < ClusterAddresses.FirstEventLevel ? "its agent is of an earlier release"
-            : away.Contains(m.Node) ? "its agent is away"
+            : m.EventLevel < ClusterAddresses.FirstEventLevel ? "its agent runs an earlier release"
+            : away.Contains(m.Node) ? "its agent is down"
             : doesLabelBar && IsLeftOut(m.Node) ? leftOut
             : null);
 

@@ -82,7 +82,7 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressPlaces.S
             return $"{Excluded}, and --ignore-exclude-lb is off";
         if (pool is { Interfaces: { IsEmpty: false } names })
         {
-            return nics is null ? "its agent is of an earlier release"
+            return nics is null ? "its agent runs an earlier release"
                 : nics.Value.Any(i => i.HasLink && names.Contains(i.Name)) ? null : $"it has no interface {string.Join(" or ", names)} with a link";
         }
         // A pool outside of all subnets is routed to the underlay. A node whose interfaces are unknown keeps its addresses during an upgrade.

@@ -93,7 +93,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         foreach (var (address, use) in held.SelectMany(h => h).ToList())
         {
             var seen = present.GetValueOrDefault(use.Holder.Uid);
-            if ((seen is null ? "it is gone, or asks for no address any more" : VerdictOn(seen, held).WhyBack(address)) is not { } reason)
+            if ((seen is null ? "it was deleted, or no longer requests an address" : VerdictOn(seen, held).WhyBack(address)) is not { } reason)
                 continue;
             var back = new ClusterAddresses.Command.Return(use.Holder, address, reason);
             if (term.Unless(await _addresses.AskAsync(back, cancellationToken, seen?.Ref)) is { } retry)

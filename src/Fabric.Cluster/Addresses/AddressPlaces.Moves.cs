@@ -14,7 +14,7 @@ public sealed partial class AddressPlaces
 
     private const int MostNamed = 5;
 
-    private const string NoNode = "no node may answer for addresses";
+    private const string NoNode = "no node may announce virtual IPs";
 
     /// <summary>What must move, in an event for each reason.</summary>
     /// <param name="state">Already without the nodes that failed or may not answer any more.</param>
@@ -63,16 +63,16 @@ public sealed partial class AddressPlaces
         (placed.Among ?? []).Select(n => n.Value).Concat(placed.Binding?.Interfaces ?? []).Concat(placed.Binding?.Ports ?? []).Sum(name => name.Length + 3);
 
     private static string WhyHere(State state, Command.Sync? sync, Place? before, ImmutableArray<NodeName>? among, string? whyNot) =>
-        before?.Node is not { } node ? before is null ? "it is new" : "a node may answer for it again"
+        before?.Node is not { } node ? before is null ? "it is new" : "a node may announce it again"
         : state.Failed.TryGetValue(node, out var failure) ? $"node {node} can't: {failure.Reason}"
         : among?.Contains(node) == false && state.Nodes.Contains(node)
-            ? whyNot is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} may not any more: {whyNot}"
-        : $"node {node} may not any more: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
+            ? whyNot is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {whyNot}"
+        : $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
 
     private static string WhyNowhere(State state, ImmutableArray<NodeName>? among)
     {
         if (among is { IsEmpty: true })
-            return "its Service takes connections only at nodes with endpoints of its own, and there is none";
+            return "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint";
         var possible = state.Nodes.Where(n => among?.Contains(n) != false).ToList();
         var named = string.Join(", ", possible.Take(MostNamed).Select(n => $"{n} ({state.Failed[n].Reason})"));
         return possible.Count == 0 ? NoNode : $"none of {named}{(possible.Count > MostNamed ? $" and {possible.Count - MostNamed} more" : "")} can";

@@ -19,7 +19,7 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
     /// A Service that no longer asks loses the address from its status first. Otherwise nobody would know later that it was Fabric who had written it.
     /// </remarks>
     public string? WhyBack(IpAddress address) => seen.Families.IsEmpty
-        ? seen.Shown.Contains(address) ? null : "it asks for no address of Fabric any more"
+        ? seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric"
         // What a faulty spec had asked for before is not known, so nothing changes.
         : seen.Fault is not null && !seen.IsService ? null
         : IsLeftAlone ? "another load balancer has given it an address"

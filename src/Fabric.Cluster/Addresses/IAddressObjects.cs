@@ -110,7 +110,7 @@ public sealed record AddressAnswers(
 /// <summary>The status that an AddressPool object should have.</summary>
 /// <param name="Generation">The generation of the spec that this is about.</param>
 /// <param name="Free">Addresses that can be given now; at most <see cref="long.MaxValue"/>.</param>
-/// <param name="Reason">One word in CamelCase, for programs: docs/kubernetes.md has them all.</param>
+/// <param name="Reason">One word in CamelCase, for programs: docs/reference/conditions.md has them all.</param>
 /// <param name="Message">For people: what is wrong and what to do.</param>
 public sealed record PoolReport(long Generation, int Used, long Free, bool IsReady, string Reason, string Message);
 

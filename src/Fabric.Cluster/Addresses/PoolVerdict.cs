@@ -34,9 +34,9 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
         foreach (var range in pool.Ranges)
         {
             if (taken.FirstOrDefault(t => range.Overlaps(t.Cidr)) is { What: { } what } other)
-                return new PoolVerdict(pool, Overlaps, $"{range} overlaps {(other.Cidr.Size == 1 ? other.Cidr.Network : other.Cidr)}, {what}: take that out");
+                return new PoolVerdict(pool, Overlaps, $"{range} overlaps {(other.Cidr.Size == 1 ? other.Cidr.Network : other.Cidr)}, {what}: remove it from the pool");
             if (older.FirstOrDefault(o => o.Fault is null && o.Pool.Ranges.Any(range.Overlaps)) is { } rival)
-                return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {rival.Pool.Ref.Name}: take that out of one of them");
+                return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {rival.Pool.Ref.Name}: remove the overlap from one of them");
         }
         return new PoolVerdict(pool, "", null);
     }
@@ -46,6 +46,6 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
         var (used, resting, free) = state.Count(Pool.Ranges);
         return Fault is { } fault ? new PoolReport(Pool.Generation, used, 0, false, Reason, fault)
             : free == 0 && resting == 0 ? new PoolReport(Pool.Generation, used, 0, false, "Exhausted", "all its addresses are in use: add some")
-            : new PoolReport(Pool.Generation, used, free, true, "Serves", "it gives addresses");
+            : new PoolReport(Pool.Generation, used, free, true, "Serves", "it assigns addresses");
     }
 }

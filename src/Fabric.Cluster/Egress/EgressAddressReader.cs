@@ -72,9 +72,9 @@ internal static partial class EgressAddressReader
     {
         var hasValues = @operator is "In" or "NotIn";
         if (!Key().IsMatch(key))
-            throw new FormatException($"{path} has '{key}', which is no label's key");
+            throw new FormatException($"{path} has '{key}', which is not a valid label key");
         if (values.FirstOrDefault(v => !Value().IsMatch(v)) is { } wrong)
-            throw new FormatException($"{path} has '{wrong}' for {key}, which is no label's value");
+            throw new FormatException($"{path} has '{wrong}' for {key}, which is not a valid label value");
         if (hasValues == values.IsEmpty)
             throw new FormatException($"{path} must have {(hasValues ? "values" : "no values")} for {key} with the operator {@operator}");
         return @operator switch

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster.Egress;
 
-/// <summary>The status of an EgressAddress object as a merge patch. docs/kubernetes.md lists the reasons.</summary>
+/// <summary>The status of an EgressAddress object as a merge patch. docs/reference/conditions.md lists the reasons.</summary>
 internal static class EgressStatus
 {
     /// <returns>Null if the status matches already, or if the spec has changed since and needs a new answer first.</returns>
@@ -33,10 +33,10 @@ internal static class EgressStatus
     private static (string Reason, string Message) Condition(ClaimAnswer answer, ImmutableArray<IpAddress> held, ImmutableArray<IpAddress> unassigned)
     {
         var (under, trouble) = (string.Join(" and ", held), answer.Trouble);
-        return answer.Claim.Fault is { } fault ? ("Invalid", held.IsEmpty ? fault : $"{fault}; until then it serves as before")
-            : held.IsEmpty ? ("Pending", $"{trouble ?? "it has no address yet"}; its pods reach nobody outside of the cluster until it has one")
-            : !unassigned.IsEmpty ? ("NoNode", $"no node has {string.Join(" and ", unassigned)} now, so its pods do not leave the cluster under that")
-            : trouble is not null ? ("Incomplete", $"its pods leave the cluster under {under}, and not by the other family: {trouble}")
-            : ("Serves", $"its pods leave the cluster under {under}");
+        return answer.Claim.Fault is { } fault ? ("Invalid", held.IsEmpty ? fault : $"{fault}; the previous spec stays in effect")
+            : held.IsEmpty ? ("Pending", $"{trouble ?? "it has no address yet"}; its pods can't reach destinations outside the cluster until it has one")
+            : !unassigned.IsEmpty ? ("NoNode", $"no node has {string.Join(" and ", unassigned)} now, so its pods' egress traffic of that IP family is dropped")
+            : trouble is not null ? ("Incomplete", $"its pods' egress IP is {under}, and their egress traffic of the other IP family is dropped: {trouble}")
+            : ("Serves", $"its pods' egress IP is {under}");
     }
 }

@@ -108,7 +108,7 @@ public sealed class Egresses : IEntity<Egresses.State>
             $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} were deleted just now, and {EgressNumber.Max} are the most: delete some"));
 
         static Decision Refuse(Vni vni) => Decision.Reject(RejectionCode.VniInUse,
-            $"a network has VNI {vni}, which pods' packets to egress addresses need: give that network one below {Vni.OfEgressAnswers}");
+            $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {Vni.OfEgressAnswers}");
     }
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());

@@ -69,7 +69,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
             if (Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr))
                 cidrs.Add(cidr);
             else
-                report($"Node {name}: spec.podCIDRs holds '{text}', which is no CIDR");
+                report($"Node {name}: spec.podCIDRs holds '{text}', which is not a CIDR");
         }
         return new NodeObservation(new NodeName(name), uid, cidrs.ToImmutable())
         {

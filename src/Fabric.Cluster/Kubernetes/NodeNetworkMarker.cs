@@ -65,7 +65,7 @@ internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, A
         }
         catch (KubernetesException e)
         {
-            _trouble.Met($"NodeNetworks can't say that agents are away: {e.Message}");
+            _trouble.Met($"the NodeNetworks of unreachable agents can't be updated: {e.Message}");
             return false;
         }
     }

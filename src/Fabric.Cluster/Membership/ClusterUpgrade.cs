@@ -47,7 +47,7 @@ internal static class ClusterUpgrade
 
     /// <summary>What is wrong with an agent of an earlier release, and what to do.</summary>
     public static string Outdated(string version) =>
-        $"its agent is of release {version}, which can't take part since the cluster's upgrade is final: install the release of the other nodes";
+        $"its agent is of release {version}, which can't join because the cluster's upgrade is final: install the release of the other nodes";
 }
 
 /// <param name="Level">See <see cref="FormatLevel"/>.</param>

@@ -41,7 +41,7 @@ public sealed partial class VtepMesh
             var leaving = there[Blocker(waiting[0])!.Value];
             GiveUp(leaving.Node);
             there.Remove(leaving.Node);
-            yield return new MeshEvent.VtepLeft(leaving.Node, leaving.NodeUid, "what it had goes to another node; it joins again");
+            yield return new MeshEvent.VtepLeft(leaving.Node, leaving.NodeUid, "its VTEP address or pod CIDR goes to another node; it joins again");
         }
 
         NodeName? Blocker(MeshEvent.VtepJoined change)

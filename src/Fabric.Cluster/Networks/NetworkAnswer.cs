@@ -13,7 +13,7 @@ public sealed record NetworkAnswer(bool IsKept, NetworkReport? Report);
 /// <param name="Vni">Null if the object has no network.</param>
 /// <param name="Subnets">What the network has; empty if there is none.</param>
 /// <param name="Nodes">The number of nodes that have addresses of the network.</param>
-/// <param name="Reason">One word in CamelCase, for programs: docs/kubernetes.md has them all.</param>
+/// <param name="Reason">One word in CamelCase, for programs: docs/reference/conditions.md has them all.</param>
 /// <param name="Message">For people: what is wrong and what to do.</param>
 public sealed record NetworkReport(
     long Generation, Vni? Vni, ImmutableArray<Cidr> Subnets, int Nodes, bool IsReady, string Reason, string Message)

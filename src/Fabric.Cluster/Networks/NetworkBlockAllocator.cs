@@ -48,7 +48,7 @@ internal static class NetworkBlockAllocator
             return Decision.Reject(RejectionCode.AddressHeld, $"it is in {holder.Blocks.First(b => b.Contains(address))}, node {holder.Node}'s block");
         // If the holder was removed, its pods may still run.
         return network.Resting.FirstOrDefault(r => r.Key.Contains(address) && r.Value.Uid != claim.Node.Uid) is { Value: not null } resting
-            ? Decision.Reject(RejectionCode.AddressHeld, $"it is of {resting.Key}, which came back from another node and still rests: ask again later")
+            ? Decision.Reject(RejectionCode.AddressHeld, $"it is in {resting.Key}, which another node released and is still quarantined: try again later")
             : Done([new VirtualNetworkEvent.AddressClaimed(network.Name, address, claim.Node.Node, claim.Node.Uid, claim.Attachment)]);
     }
 
@@ -93,7 +93,7 @@ internal static class NetworkBlockAllocator
         return string.Create(CultureInfo.InvariantCulture,
                 $"network {network.Name}: no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {holders.Count} of {subnet.Blocks()} blocks at ")
             + (holders.Count == 0 ? "no node" : Names(holders))
-            + (resting == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {resting} came back and still rest"))
+            + (resting == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {resting} are quarantined"))
             + (claimed == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {claimed} have claimed addresses"))
             + (subnet.Excluded.IsEmpty ? "" : $", {string.Join(", ", subnet.Excluded)} excluded");
     }

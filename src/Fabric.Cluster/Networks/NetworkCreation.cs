@@ -18,7 +18,7 @@ internal static class NetworkCreation
             return there.Subnets.SequenceEqual(create.Subnets) && (create.Vni is null || create.Vni == there.Vni) && there.Is(create.Routing)
                 ? Decision.AcceptAndReply(new Reply.Created(there.Vni))
                 : Decision.Reject(RejectionCode.NetworkExists,
-                    $"network {name} exists with {there.Describe()}; a network is never changed");
+                    $"network {name} exists with {there.Describe()}; a network is immutable");
         }
         if (Fault(create.Subnets) is { } fault)
             return Decision.Reject(RejectionCode.NetworkInvalid, $"network {name}: {fault}");
@@ -31,11 +31,11 @@ internal static class NetworkCreation
         if (create.Vni is { } chosen)
         {
             if (chosen == Vni.OfPaths)
-                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is kept for BFD's packets: choose another, or none");
+                return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is reserved for BFD: choose another, or none");
             if (chosen.IsOfEgress)
             {
                 return Decision.Reject(RejectionCode.VniInUse,
-                    $"VNI {chosen} is kept for packets to egress addresses, as all from {Vni.OfEgressAnswers} to {new EgressNumber(EgressNumber.Max).Key} are: choose another, or none");
+                    $"VNI {chosen} is reserved for egress IPs, as all from {Vni.OfEgressAnswers} to {new EgressNumber(EgressNumber.Max).Key} are: choose another, or none");
             }
             if (chosen == create.DefaultVni)
                 return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is the default network's: choose another, or none");
@@ -48,7 +48,7 @@ internal static class NetworkCreation
         while (next < Vni.OfPaths.Value && (next == create.DefaultVni.Value || new Vni(next).IsOfEgress || state.ChosenVnis.Contains(new Vni(next))))
             next++;
         return next >= Vni.OfPaths.Value
-            ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.OfPaths.Value - 1} was given once: choose one that is free now")
+            ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.OfPaths.Value - 1} has been assigned once: choose one that is free now")
             : Made(new Vni(next), isChosen: false);
 
         Decision Made(Vni vni, bool isChosen) => Decision.AcceptAndReply(
@@ -74,8 +74,8 @@ internal static class NetworkCreation
         if (length < cidr.PrefixLength || length > longest)
             return $"the block prefix length in {cidr} must be {cidr.PrefixLength} to {longest}, not {length}";
         if (!cidr.Contains(subnet.Gateway) || subnet.Gateway == cidr.Network || !cidr.IsV6 && subnet.Gateway == cidr.Last)
-            return $"the gateway {subnet.Gateway} is no address for a host in {cidr}";
-        return subnet.Excluded.Where(e => !cidr.Contains(e)).Select(e => $"what is excluded must be in {cidr}, not {e}").FirstOrDefault();
+            return $"the gateway {subnet.Gateway} is not a host address in {cidr}";
+        return subnet.Excluded.Where(e => !cidr.Contains(e)).Select(e => $"excluded addresses must be in {cidr}, not {e}").FirstOrDefault();
     }
 
     /// <summary>"This network", loopback, link-local and multicast: hosts and routers treat them in ways of their own.</summary>

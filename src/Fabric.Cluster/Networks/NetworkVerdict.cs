@@ -41,14 +41,14 @@ internal sealed class NetworkVerdict(NetworkObservation seen, VirtualNetworks.St
             return IsOwn
                 ? Kept(ReasonOf(refused, "Deleting"), refused?.Message ?? $"network {seen.Name} is being deleted")
                 : state.Deleted.Any(d => d.Network == seen.Name)
-                    ? Kept("Deleting", $"network {seen.Name} is deleted, and its nodes' tunnels are being taken away")
+                    ? Kept("Deleting", $"network {seen.Name} is deleted, and its nodes' tunnels are being removed")
                     : new NetworkAnswer(IsKept: false, null);
         }
         if (_network is not { } there)
         {
             return seen.Wish.Fault is { } fault
                 ? Kept("Invalid", fault)
-                : Kept(ReasonOf(refused, "Pending"), refused?.Message ?? $"network {seen.Name} is being made");
+                : Kept(ReasonOf(refused, "Pending"), refused?.Message ?? $"network {seen.Name} is being created");
         }
         if (seen.Wish.Matches(there) && seen.Wish.Routing != NetworkRouting.Isolated && !there.IsRouted)
             return Kept(NotRouted, WhyNotRouted(there), isReady: true);
@@ -56,16 +56,16 @@ internal sealed class NetworkVerdict(NetworkObservation seen, VirtualNetworks.St
             return Kept("Created", $"network {seen.Name} has VNI {there.Vni} and {Cidrs(there)}", isReady: true);
         var has = there.Describe();
         return IsOwn
-            ? Kept("SpecImmutable", $"network {seen.Name} stays as it was made, with {has}, since a network is never changed: "
-                + "put the spec back, or delete this object once no pod uses the network and make it anew")
-            : Kept("Conflict", $"there is a network {seen.Name} that is not this object's, with {has}: ask for just that to adopt it, "
+            ? Kept("SpecImmutable", $"network {seen.Name} stays as it was created, with {has}, since a network is immutable: "
+                + "restore the spec, or recreate this object once no pod uses the network")
+            : Kept("Conflict", $"there is a network {seen.Name} that is not this object's, with {has}: specify exactly that to adopt it, "
                 + $"choose another name, or delete it with 'kubectl fabric network delete {seen.Name}'");
     }
 
     private string WhyNotRouted(VirtualNetworks.Network there) => state.RoutedWith(there.Name, there.Subnets) is { } rival
-        ? $"network {there.Name} serves, but no other network reaches it, because its subnets overlap those of network {rival.Name}, {Cidrs(rival)}: "
-            + "delete this object and make it anew with others"
-        : $"network {there.Name} serves, but no other network reaches it, because it was made isolated: delete this object and make it anew";
+        ? $"network {there.Name} exists, but is not routed, because its subnets overlap those of network {rival.Name}, {Cidrs(rival)}: "
+            + "recreate this object with other subnets"
+        : $"network {there.Name} exists, but is not routed, because it was created as an isolated network: recreate this object";
 
     private NetworkAnswer Kept(string reason, string message, bool isReady = false) => new(IsKept: true, IsOwn || isReady
         ? new NetworkReport(seen.Generation, _network!.Vni, [.. _network.Subnets.Select(s => s.Cidr)], _network.Nodes().Count,

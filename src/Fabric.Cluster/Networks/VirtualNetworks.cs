@@ -259,7 +259,7 @@ public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
         return nodes.IsEmpty
             ? Done([new VirtualNetworkEvent.NetworkDeleted(name, network.Vni)])
             : Decision.Reject(RejectionCode.NetworkInUse, $"network {name} is in use on {Names(nodes)}: delete its pods there first "
-                + "(a node gives its block back a little after its last one)");
+                + "(a node releases its block shortly after its last pod is gone)");
     }
 
     private static Decision Free(State state, Command.FreeNodes free, DateTimeOffset at)

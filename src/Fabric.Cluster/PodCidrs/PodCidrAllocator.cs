@@ -127,7 +127,7 @@ internal static class PodCidrAllocator
                 return string.Create(CultureInfo.InvariantCulture, $"{c.Cidr} has {c.Blocks} blocks of /{c.NodePrefixLength}, ")
                     + string.Create(CultureInfo.InvariantCulture, $"{taken} of them taken");
             });
-            return $"{string.Join("; ", ranges)}; {_resting} were freed and still rest. "
+            return $"{string.Join("; ", ranges)}; {_resting} were freed and are still quarantined. "
                 + "Add a cluster CIDR, or remove nodes that are gone";
         }
 

@@ -9,7 +9,7 @@ internal static class StoreQuery
         foreach (var pair in query.Split('&').Select(p => p.Split('=', 2)))
         {
             if (!keys.Contains(pair[0]))
-                return $"'{pair[0]}' is none of {string.Join(", ", keys)}";
+                return $"'{pair[0]}' is not one of {string.Join(", ", keys)}";
             if (pair is not [var key, { Length: > 0 } value])
                 return $"{pair[0]} has no value";
             if (!values.TryAdd(key, Uri.UnescapeDataString(value)))

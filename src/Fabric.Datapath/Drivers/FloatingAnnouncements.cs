@@ -106,7 +106,7 @@ internal sealed class FloatingAnnouncements(RouteNetlink host, Lock holding, Tim
             failure = e.Message;
         }
         if (failure is not null && failure != _reported)
-            failed($"neighbours may look for a floating address where it was: {failure}");
+            failed($"neighbors may still have a virtual IP's previous MAC address: {failure}");
         _reported = failure;
     }
 

@@ -37,7 +37,7 @@ internal sealed class FloatingPlaces(IEnumerable<Link> links, IEnumerable<Interf
         var place = nearest ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _own[u]).FirstOrDefault(LeadsOut);
         if (place is null)
         {
-            fault = "no device's subnet has it, and the node's underlay address is on none that has neighbours: "
+            fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "
                 + "give the pool addresses of a subnet that this machine is in";
         }
         return place is null ? null : LinkOf(place);

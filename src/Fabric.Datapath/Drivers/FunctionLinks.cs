@@ -24,7 +24,7 @@ internal sealed class FunctionLinks(RouteNetlink host, NetworkNamespace home, Po
         if (Named(all, place.Representor) is not { } representor || Named(all, place.Uplink) is not { } uplink)
         {
             return new FunctionLookup.Away(
-                $"its representor {place.Representor} or its card's device {place.Uplink} is not in the node's network namespace", null);
+                $"its representor {place.Representor} or its NIC's device {place.Uplink} is not in the node's network namespace", null);
         }
         var device = place.Devices.Select(name => Named(all, name)).OfType<Link>().FirstOrDefault();
         if (device is null && !place.HasUserspaceDriver)
@@ -53,7 +53,7 @@ internal sealed class FunctionLinks(RouteNetlink host, NetworkNamespace home, Po
             var mac = spec.Mac ?? function.Mac.ToPhysical();
             if (!mac.Equals(function.Mac.ToPhysical()) && !TrySetMac(function, mac) && function.NetDevice is null)
             {
-                throw Refused($"its card can't set the MAC of virtual function {function.Address}, so the program that drives the function must; "
+                throw Refused($"its NIC can't set the MAC of virtual function {function.Address}, so the program that drives the function must; "
                     + "leave mac out");
             }
             host.ChangeLink(representor.Index, new LinkChange { Alias = LinkAlias.OfRepresentor(attachment), MtuBytes = spec.MtuBytes });

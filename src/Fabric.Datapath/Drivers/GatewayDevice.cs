@@ -31,7 +31,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         var changes = ImmutableArray.CreateBuilder<string>();
         var link = host.FindLink(request.Interface.Value)
             ?? throw new KernelException(RejectionCode.Kernel, "configure the gateway",
-                $"Open vSwitch has not made the device {request.Interface} yet", isTransient: true);
+                $"Open vSwitch has not created the device {request.Interface} yet", isTransient: true);
         var hasV6 = request.PodCidrs.Any(c => c.IsV6);
         if (hasV6 && request.MtuBytes < PodLinkRequest.LeastIpv6MtuBytes)
         {
@@ -144,7 +144,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
                 continue;
             var taken = new Route { Destination = taker.Destination, LinkIndex = holder.LinkIndex, Source = holder.Address, Protocol = FromAddress };
             host.ReplaceRoute(taken);
-            changes.Add($"route {Text(taken)} given back");
+            changes.Add($"route {Text(taken)} restored");
         }
     }
 

@@ -80,7 +80,7 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
     private void Report(string fault)
     {
         if (Interlocked.Exchange(ref _hasReported, 1) == 0)
-            _failed($"whether another machine lives stays unknown: {fault}");
+            _failed($"other nodes can't be probed: {fault}");
     }
 
     public void Dispose()

@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Drivers;
 /// <remarks>Any thread; the work runs on pool threads.</remarks>
 public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
 {
-    private const string Operation = "hold floating addresses";
+    private const string Operation = "add virtual IPs";
 
     private const int MostNames = 5;
 
@@ -48,7 +48,7 @@ public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
         Put(Held().Where(a => links.ContainsKey(a.LinkIndex)).Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
     }, atMost, cancellationToken);
 
-    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read floating addresses",
+    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read virtual IPs",
         () => Held().Select(a => IpAddress.From(a.Address)).Distinct().Order().ToImmutableArray(), cancellationToken);
 
     private Task<bool> ChangeAsync(Action<Func<TimeSpan>> change, TimeSpan atMost, CancellationToken cancellationToken)
@@ -108,7 +108,7 @@ public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
     private (string Text, bool IsTransient)? Add(IpAddress address, Link link, TimeSpan timeLeft)
     {
         if (timeLeft < TimeSpan.FromSeconds(1))
-            return ("the time for which the machine may hold it was over before the kernel was asked", true);
+            return ("its lifetime expired before it could be added", true);
         try
         {
             _host.ReplaceAddress(FloatingAddress.On(link, address.ToNet(), timeLeft));

@@ -24,22 +24,22 @@ internal sealed partial class PciFunctions(string devices = PciFunctions.Devices
             return (null, $"the PCI address of a device of this node; {Devices} lists them");
         var physical = Path.Combine(function, "physfn");
         if (!Directory.Exists(physical))
-            return (null, "that of a virtual function, and this device is none");
+            return (null, "that of a virtual function, and this device is not one");
         var card = TargetOf(physical);
         var ports = PortsOf(physical);
         if (ports.FirstOrDefault(p => p.SwitchId.Length > 0 && UplinkName().IsMatch(p.PortName)) is not { } uplink)
         {
-            return (null, $"a virtual function of a network card in switchdev mode, and {card} is not in it: "
+            return (null, $"a virtual function of a NIC in switchdev mode, and {card} is not in that mode: "
                 + $"devlink dev eswitch set pci/{card} mode switchdev");
         }
         if (NumberOf(physical, address) is not { } number)
-            return (null, $"a virtual function that its card {card} lists");
+            return (null, $"a virtual function that its NIC {card} lists");
         // A card with processors of its own has ports for the functions of other machines too; their names begin with that machine's number.
         var representor = ports.Where(p => p.SwitchId == uplink.SwitchId && FunctionName().Match(p.PortName) is { Success: true } match
                 && int.Parse(match.Groups["number"].ValueSpan, CultureInfo.InvariantCulture) == number)
             .OrderBy(p => p.PortName.StartsWith('c')).FirstOrDefault();
         return representor is null
-            ? (null, $"a virtual function with a representor, and card {card} shows none for its function {number}")
+            ? (null, $"a virtual function with a representor, and NIC {card} shows none for its function {number}")
             : (new FunctionPlace(number, uplink.Device, representor.Device, DevicesOf(address), HasUserspaceDriver(function)), null);
     }
 

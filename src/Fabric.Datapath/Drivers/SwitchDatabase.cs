@@ -82,7 +82,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
             // OVSDB may have reported a taken name that is not read yet.
             Drain();
             refused = ports.Where(p => Ports!.IsTaken(p.Name)).ToImmutableSortedDictionary(p => p.Name, p =>
-                $"Open vSwitch has a port {p.Name} that Fabric did not make; remove it (ovs-vsctl del-port {p.Name})");
+                $"Open vSwitch has a port {p.Name} that Fabric did not create; remove it (ovs-vsctl del-port {p.Name})");
             ImmutableArray<PortSpec> missing =
                 [.. ports.Where(p => !refused.ContainsKey(p.Name) && !Ports!.ByName.ContainsKey(p.Name)).Select(SpecOf)];
             if (missing.IsEmpty)

@@ -141,13 +141,13 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
     private void Tell(ImmutableArray<string> others)
     {
         var now = others.IsEmpty ? null
-            : $"routes that are not Fabric's lead to addresses of the cluster's pods, and stay: {string.Join(", ", others.Take(MostRoutes))}"
+            : $"routes that are not Fabric's cover pod addresses, and are left in place: {string.Join(", ", others.Take(MostRoutes))}"
                 + (others.Length > MostRoutes ? $" and {others.Length - MostRoutes} more" : "")
-                + "; this node does not reach Fabric's pods there: delete the routes when nobody needs them, or use another cluster CIDR";
+                + "; this node does not reach Fabric's pods there: delete the routes if they are unused, or use another cluster CIDR";
         if (now is not null && now != OthersRoutes)
             log.Warn(now);
         else if (now is null && OthersRoutes is not null)
-            log.Info("no route but Fabric's leads to addresses of the cluster's pods any more");
+            log.Info("no foreign route covers pod addresses any more");
         OthersRoutes = now;
     }
 

@@ -42,7 +42,7 @@ public sealed class AddressCauses(NodeHistory history)
             if (!state.Allocator.IsResting(address, past.Moment.Time))
                 continue;
             var released = await LastAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
-            found.Add(new AddressFinding($"{address} rests in {pool} until {Words(state.Allocator.Resting[address] + Allocator<IpAddress>.Rest)}: "
+            found.Add(new AddressFinding($"{address} is quarantined in {pool} until {Words(state.Allocator.Resting[address] + Allocator<IpAddress>.Rest)}: "
                 + "no pod has it, and no pod gets it before then", await ChainAsync(released, cancellationToken)));
         }
         return found;

@@ -20,19 +20,19 @@ public sealed class FloatingCauses(NodeHistory history)
         if (state.Held.TryGetValue(address, out var uses))
         {
             var places = await PastStreams.ReadAsync(history.Journal, FollowedStreams.AddressPlaces, moment.Ordering, cancellationToken);
-            var where = places?.State.Places.GetValueOrDefault(address) is not { } place ? "; which node answers for it is not known"
-                : place.Node is { } node ? $", and node {node} answers for it: {place.Reason}" : $", and no node answers for it: {place.Reason}";
+            var where = places?.State.Places.GetValueOrDefault(address) is not { } place ? "; its announcing node is not known"
+                : place.Node is { } node ? $", and node {node} announces it: {place.Reason}" : $", and no node announces it: {place.Reason}";
             foreach (var use in uses)
                 found.Add(new AddressFinding($"{address} is {use.Holder}'s{where}", await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
         }
         else if (state.Resting.TryGetValue(address, out var rest))
         {
-            found.Add(new AddressFinding($"{address} of address pool {rest.Pool} rests: {rest.Holder} had it last",
+            found.Add(new AddressFinding($"{address} of address pool {rest.Pool} is quarantined: {rest.Holder} had it last",
                 await ChainAsync(address, rest.Pool, rest.Holder, moment, cancellationToken)));
         }
         else if (state.Pools.FirstOrDefault(p => p.Value.Any(r => r.Contains(address))).Key is { } pool)
         {
-            found.Add(new AddressFinding($"{address} is free: address pool {pool} gives it to whoever asks",
+            found.Add(new AddressFinding($"{address} is free: address pool {pool} can assign it",
                 await ChainAsync(address, pool, null, moment, cancellationToken)));
         }
         return found.ToImmutable();

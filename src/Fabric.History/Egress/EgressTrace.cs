@@ -55,7 +55,7 @@ internal sealed class EgressTrace : ITraceStep
     }
 
     private static string? Words(PastNode node, ushort number, Packet packet) =>
-        WayOf(node, number) is { } way && way.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster under {exit.Address} of EgressAddress {way.Name}" : null;
+        WayOf(node, number) is { } way && way.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {way.Name}" : null;
 
     private static EgressWay? WayOf(PastNode node, ushort number) =>
         number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;

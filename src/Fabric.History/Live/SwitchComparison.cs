@@ -85,7 +85,7 @@ public static class SwitchComparison
         {
             var isOurs = row.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == bridge.Bridge;
             yield return new Difference(isOurs ? "port of a pod that is gone" : "foreign port", name, null,
-                row.ExternalIds.GetValueOrDefault(ExternalIds.Attachment) ?? "made by somebody else", null);
+                row.ExternalIds.GetValueOrDefault(ExternalIds.Attachment) ?? "created by another program", null);
         }
     }
 

@@ -34,8 +34,8 @@ public sealed record TrackerLoad(string DatapathType, ImmutableArray<ConntrackLi
                 return null;
             var where = limit.Zone is { } zone ? $" in zone {zone}" : "";
             return (IsFull
-                ? $"the connection tracker is full: it has all {limit.Most} connections that it may have{where}, and no new one begins, probes included"
-                : $"the connection tracker is nearly full: it has more than 90% of the {limit.Most} connections that it may have{where}, and then no new one begins")
+                ? $"the conntrack table is full: it has reached its limit of {limit.Most} connections{where}, so new connections fail, probes included"
+                : $"the conntrack table is nearly full: it is above 90% of its limit of {limit.Most} connections{where}, at which new connections fail")
                 + $"; raise the limit ({RemedyFor(limit)})";
         }
     }

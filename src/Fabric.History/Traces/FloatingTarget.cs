@@ -26,13 +26,13 @@ public sealed record FloatingTarget(IpAddress Address, AddressPlaces.Place Place
     {
         { Place.Node: null } => ToString(),
         { Node: null } => $"{this}; give that node's --journal too to follow it there",
-        { Node.State.Services.Scope: ServiceScope.Off } => $"{this}; kube-proxy there says what comes next, of which the journal knows nothing",
+        { Node.State.Services.Scope: ServiceScope.Off } => $"{this}; kube-proxy on that node forwards it, and the journal does not record its rules",
         _ when question.Port is null => $"{this}, and its machine answers the ping itself",
         _ => $"{this}, and refuses it: no Service has that port there",
     };
 
     /// <summary>As in <c>node b answers for 192.0.2.65: it is new</c>.</summary>
-    public override string ToString() => $"{(Place.Node is { } node ? $"node {node}" : "no node")} answers for {Address}: {Place.Reason}";
+    public override string ToString() => $"{(Place.Node is { } node ? $"node {node}" : "no node")} announces {Address}: {Place.Reason}";
 
     /// <summary>Whether an address belongs to no pod and no node.</summary>
     internal static bool IsOutside(ImmutableArray<PastNode> nodes, IpAddress address) => !nodes.Any(node => IsOfCluster(node, address));

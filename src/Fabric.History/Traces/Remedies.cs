@@ -11,14 +11,14 @@ internal static class Remedies
         { IsForBetter: true, WasBrief: false } => null,
         { Event.Event: FlowEvent.DriftFound { Repaired: true } } => "nothing is left to undo: the agent has repaired it; find out who changed the bridge",
         { Event.Event: FlowEvent.DriftFound drift } => drift.FoundCount > 0
-            ? $"delete what somebody added: ovs-ofctl --strict del-flows {flip.Node.Bridge?.Bridge} '{KeyOf(drift.Found[0])}'; "
+            ? $"delete the foreign flow: ovs-ofctl --strict del-flows {flip.Node.Bridge?.Bridge} '{KeyOf(drift.Found[0])}'; "
                 + "or run the agent with --drift repair"
-            : "the flows that somebody deleted come back with --drift repair, or with a restart of the agent",
+            : "the deleted flows are restored with --drift repair, or with a restart of the agent",
         { Event.Event: FlowEvent.FlowsReprogrammed } => "nothing is left to undo: the flows are back; find out why Open vSwitch was restarted",
         { After.Fault: JourneyEnd.Dropped { Ruling.Remedy: { } remedy } } => remedy,
         { After: { Service.Frontend: { } service, Missing: not null } } => "make one of its pods ready, or see what its EndpointSlices say: "
             + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml",
-        { After.Floating: not null } => "fabric addresses shows which nodes may answer, and why others can't",
+        { After.Floating: not null } => "fabric addresses shows which nodes may announce it, and why others can't",
         { After.Missing: { } missing } => $"attach it: {missing}",
         _ => cause.Links.Select(link => OfEntity(link.Entity)).FirstOrDefault(remedy => remedy is not null),
     };

@@ -117,7 +117,7 @@ internal sealed class ApiConnection : IDisposable
         }
         catch (Exception e) when (!hasLeft && e is IOException or UnauthorizedAccessException or InvalidDataException or KubeConfigException)
         {
-            throw new KubernetesException(request, ApiFault.Unauthorized, $"the credentials can't be had: {e.Message}", true, null, e);
+            throw new KubernetesException(request, ApiFault.Unauthorized, $"the credentials can't be read: {e.Message}", true, null, e);
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed class ApiConnection : IDisposable
     private string Advice(ApiFault fault, ApiAccess access) => fault switch
     {
         ApiFault.Unauthorized => $" (401; credentials: {access.Credentials}){_unreadable}",
-        ApiFault.Forbidden => "; grant it in RBAC (docs/kubernetes.md, Rights)",
+        ApiFault.Forbidden => "; grant it in RBAC (docs/reference/rbac.md)",
         _ => "",
     };
 

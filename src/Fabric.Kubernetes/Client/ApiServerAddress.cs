@@ -12,7 +12,7 @@ public sealed record ApiServerAddress(string Host, string Port)
 
     /// <summary>What an operator does if a node can't reach the ClusterIP.</summary>
     public const string Remedy = "put the API server's own host and port into the ConfigMap fabric-system/fabric-api-server "
-        + "(docs/install.md, Without kube-proxy)";
+        + "(docs/guides/services.md)";
 
     public string Url => $"https://{(Host.Contains(':') ? $"[{Host}]" : Host)}:{Port}";
 

@@ -155,7 +155,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         catch (Exception e) when (e is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
         {
             throw new KubernetesException(
-                request, ApiFault.Unreachable, $"the answer broke off or is none of {kind}: {e.Message}", method == HttpMethod.Get, null, e);
+                request, ApiFault.Unreachable, $"the answer broke off or is not of {kind}: {e.Message}", method == HttpMethod.Get, null, e);
         }
     }
 

@@ -26,9 +26,9 @@ public abstract record AddressPlaceEvent : IEvent
     {
         public override string Describe() => string.Join("; ",
         [
-            .. Added.IsEmpty ? [] : (string[])[$"{Nodes(Added)} may answer for addresses"],
-            .. Barred.GroupBy(b => b.Reason).Select(b => $"{Nodes([.. b.Select(n => n.Node)])} may not answer for addresses: {b.Key}"),
-            .. Left.IsEmpty ? [] : (string[])[$"{Nodes(Left)} may not answer for addresses: no member any more"],
+            .. Added.IsEmpty ? [] : (string[])[$"{Nodes(Added)} may announce virtual IPs"],
+            .. Barred.GroupBy(b => b.Reason).Select(b => $"{Nodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
+            .. Left.IsEmpty ? [] : (string[])[$"{Nodes(Left)} may not announce virtual IPs: no longer a member"],
         ]);
 
         private static string Nodes(ImmutableArray<NodeName> nodes) => nodes.Length == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes)}";
@@ -37,12 +37,12 @@ public abstract record AddressPlaceEvent : IEvent
     /// <summary>The node can't answer now, and gets no address before it has returned.</summary>
     public sealed record AddressNodeFailed(NodeName Node, string Reason, DateTimeOffset At) : AddressPlaceEvent
     {
-        public override string Describe() => $"node {Node} answers for no addresses: {Reason}";
+        public override string Describe() => $"node {Node} announces no virtual IPs: {Reason}";
     }
 
     public sealed record AddressNodeReturned(NodeName Node) : AddressPlaceEvent
     {
-        public override string Describe() => $"node {Node} can answer for addresses again";
+        public override string Describe() => $"node {Node} can announce virtual IPs again";
     }
 
     public sealed record AddressesPlaced(ImmutableArray<PlacedAddress> Addresses, string Reason, DateTimeOffset At) : AddressPlaceEvent
@@ -50,13 +50,13 @@ public abstract record AddressPlaceEvent : IEvent
         public override string Describe() => $"{string.Join("; ", Addresses.GroupBy(a => a.Node).Select(Group))}: {Reason}";
 
         private static string Group(IGrouping<NodeName?, PlacedAddress> at) =>
-            $"{(at.Key is { } node ? $"node {node}" : "no node")} answers for {Names([.. at.Select(a => a.Address)])}";
+            $"{(at.Key is { } node ? $"node {node}" : "no node")} announces {Names([.. at.Select(a => a.Address)])}";
     }
 
     /// <summary>Nobody has these addresses any more, so no node answers for them.</summary>
     public sealed record AddressesLeft(ImmutableArray<IpAddress> Addresses) : AddressPlaceEvent
     {
-        public override string Describe() => $"no node answers for {Names(Addresses)} any more: nobody has them";
+        public override string Describe() => $"no node announces {Names(Addresses)} any more: released";
     }
 }
 

@@ -21,7 +21,7 @@ public abstract record ClusterAddressEvent : IEvent
     /// <summary>No more addresses come from the pool. Those that were given stay with their holders.</summary>
     public sealed record AddressPoolRemoved(string Pool, string Reason) : ClusterAddressEvent
     {
-        public override string Describe() => $"address pool {Pool} gives no more addresses: {Reason}";
+        public override string Describe() => $"address pool {Pool} assigns no more addresses: {Reason}";
     }
 
     /// <summary>Also says anew by which ports a holder shares an address that it has.</summary>
@@ -29,19 +29,19 @@ public abstract record ClusterAddressEvent : IEvent
     public sealed record AddressGiven(IpAddress Address, string Pool, AddressHolder Holder, DateTimeOffset At,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressSharing? Sharing = null) : ClusterAddressEvent
     {
-        public override string Describe() => $"{Address} of address pool {Pool} was given to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
+        public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
     }
 
     /// <summary>The address rests until the quarantine has passed. Before that it is given only to who asks for it, or if no other is left.</summary>
     public sealed record AddressReturned(IpAddress Address, AddressHolder Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
     {
-        public override string Describe() => $"{Address} came back from {Holder}: {Reason}";
+        public override string Describe() => $"{Address} was released by {Holder}: {Reason}";
     }
 
     /// <summary>Anybody may be given these addresses now.</summary>
     public sealed record AddressesRested(ImmutableArray<IpAddress> Addresses) : ClusterAddressEvent
     {
-        public override string Describe() => $"{string.Join(", ", Addresses)} can be given to anybody again";
+        public override string Describe() => $"{string.Join(", ", Addresses)} left quarantine";
     }
 }
 

@@ -17,7 +17,7 @@ public abstract record EgressEvent : IEvent
     /// <param name="Since">When it got its number. Of two objects that select a pod, the earlier one counts.</param>
     public sealed record EgressSet(EgressNumber Number, string Name, string Uid, string Pods, DateTimeOffset Since) : EgressEvent
     {
-        public override string Describe() => $"EgressAddress {Name} has number {Number} and is for {Pods}";
+        public override string Describe() => $"EgressAddress {Name} has number {Number} and selects {Pods}";
     }
 
     /// <summary>
@@ -25,12 +25,12 @@ public abstract record EgressEvent : IEvent
     /// </summary>
     public sealed record EgressRemoved(EgressNumber Number, string Name, string Reason, DateTimeOffset At) : EgressEvent
     {
-        public override string Describe() => $"EgressAddress {Name} is for no pods any more: {Reason}";
+        public override string Describe() => $"EgressAddress {Name} no longer selects pods: {Reason}";
     }
 
     /// <summary>Any object may be given these numbers now.</summary>
     public sealed record EgressNumbersRested(ImmutableArray<EgressNumber> Numbers) : EgressEvent
     {
-        public override string Describe() => $"egress numbers {string.Join(", ", Numbers)} can be given again";
+        public override string Describe() => $"egress numbers {string.Join(", ", Numbers)} left quarantine";
     }
 }

@@ -57,7 +57,7 @@ public abstract record VirtualNetworkEvent : IEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
-        public override string Describe() => $"{string.Join(", ", Blocks)} of network {Network} came back from node {Node}: {Reason}";
+        public override string Describe() => $"{string.Join(", ", Blocks)} of network {Network} released by node {Node}: {Reason}";
     }
 
     /// <summary>Any node may take these blocks now.</summary>
@@ -65,7 +65,7 @@ public abstract record VirtualNetworkEvent : IEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
-        public override string Describe() => $"{string.Join(", ", Blocks)} of network {Network} can be taken by any node again";
+        public override string Describe() => $"{string.Join(", ", Blocks)} of network {Network} left quarantine";
     }
 
     /// <summary>A pod asked for this address, which lies outside its node's block.</summary>
@@ -87,6 +87,6 @@ public abstract record VirtualNetworkEvent : IEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
-        public override string Describe() => $"{Address} of network {Network} came back from node {Node}: {Reason}";
+        public override string Describe() => $"{Address} of network {Network} released by node {Node}: {Reason}";
     }
 }

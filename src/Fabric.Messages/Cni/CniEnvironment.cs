@@ -25,7 +25,7 @@ public static class CniEnvironment
             case "":
                 return "CNI_COMMAND is missing";
             default:
-                return "CNI_COMMAND '" + command + "' is none of ADD, DEL, CHECK, GC, STATUS, VERSION";
+                return "CNI_COMMAND '" + command + "' is not one of ADD, DEL, CHECK, GC, STATUS, VERSION";
         }
     }
 

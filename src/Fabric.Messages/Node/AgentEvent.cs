@@ -42,6 +42,6 @@ public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeNam
         [JsonIgnore]
         public override string Description => UnreachableFrom.IsEmpty
             ? $"the agent of {Node} has left the others"
-            : $"the agent of {Node} is taken for dead: it did not answer {string.Join(", ", UnreachableFrom)}";
+            : $"the agent of {Node} is considered dead: it did not answer {string.Join(", ", UnreachableFrom)}";
     }
 }

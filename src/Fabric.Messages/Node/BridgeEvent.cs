@@ -56,11 +56,11 @@ public abstract record BridgeEvent : IEvent
 
     public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, bool EndedRest) : BridgeEvent
     {
-        public override string Describe() => $"ofport {OfPort} given to {Attachment}";
+        public override string Describe() => $"ofport {OfPort} assigned to {Attachment}";
     }
 
     public sealed record OfPortFreed(AttachmentId Attachment, OfPort OfPort, DateTimeOffset At) : BridgeEvent
     {
-        public override string Describe() => $"ofport {OfPort} taken back from {Attachment}";
+        public override string Describe() => $"ofport {OfPort} released by {Attachment}";
     }
 }

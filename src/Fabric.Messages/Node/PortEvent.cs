@@ -187,7 +187,7 @@ public abstract record PortEvent : IEvent
 
     public sealed record HoldingReleased(PersistenceId Holder) : PortEvent
     {
-        public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} returned to {Holder}";
+        public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} released to {Holder}";
     }
 
     public sealed record Detached(int Attempt) : PortEvent

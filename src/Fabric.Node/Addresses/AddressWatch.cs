@@ -116,15 +116,15 @@ internal sealed partial class AddressWatch(
             (_connectedAt, _hasHadSwitch) = (time.GetTimestamp(), true);
         _isCutOff = isCutOff;
         var trouble = time.GetElapsedTime(_connectedAt) >= SwitchAwayFor ? "its Open vSwitch does not answer"
-            : isCutOff ? "it reaches neither the cluster store nor all nodes that watch it" : null;
+            : isCutOff ? "it reaches neither the cluster store nor all nodes that probe it" : null;
         if (trouble == Trouble)
             return;
         Trouble = trouble;
         // A first start takes a few seconds to set up the bridge.
         if (trouble is null)
-            log.Info("this node can answer for addresses of the cluster again");
+            log.Info("this node can announce virtual IPs again");
         else if (_hasHadSwitch)
-            log.Warn($"this node answers for no address of the cluster: {trouble}");
+            log.Warn($"this node announces no virtual IPs: {trouble}");
         Changed?.Invoke();
     }
 

@@ -74,11 +74,11 @@ internal sealed class VirtualIpReconciler(
             fault = e;
         }
         foreach (var address in wanted.Except(Announced))
-            log.Info($"this node answers for {address} now: {places.State?.Places.GetValueOrDefault(address)?.Reason}");
+            log.Info($"this node announces {address} now: {places.State?.Places.GetValueOrDefault(address)?.Reason}");
         // After a failure that passes, the machine may still have what was to go.
         var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
         foreach (var address in Announced.Except(wanted).Except(left))
-            log.Info($"this node does not answer for {address} any more: {watch.Trouble ?? places.State?.Places.GetValueOrDefault(address)?.Reason ?? "nobody has it"}");
+            log.Info($"this node no longer announces {address}: {watch.Trouble ?? places.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released"}");
         Announced = [.. wanted, .. left];
         Note(fault);
         return fault is null;

@@ -40,7 +40,7 @@ public sealed class AgentReadiness(
             return NotAvailable($"the cluster store has not confirmed this node's pod CIDR since the boot: {store.Fault ?? "asking"}");
         if (!reconciler.IsInStep)
         {
-            var reason = "Open vSwitch does not answer, or is not in step yet" + (reconciler.Fault is { } cause ? $": {cause}" : "");
+            var reason = "Open vSwitch does not answer, or is not in sync yet" + (reconciler.Fault is { } cause ? $": {cause}" : "");
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         }
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)

@@ -86,7 +86,7 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
     public void SwitchBack(int ports, int flows, TimeSpan outage)
     {
         _lastFailure = "";
-        log.Info($"Open vSwitch in step after {outage.TotalMilliseconds:0} ms: {ports} ports, {flows} flows");
+        log.Info($"Open vSwitch in sync after {outage.TotalMilliseconds:0} ms: {ports} ports, {flows} flows");
     }
 
     public void PassFailed(string operation, string message)
@@ -127,7 +127,7 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
         if (ports.Count == 0)
             log.Info("no foreign port is on the bridge any more");
         else
-            log.Warn($"ports on the bridge that Fabric did not make, left alone: {string.Join(", ", ports)}");
+            log.Warn($"ports on the bridge that Fabric did not create, left alone: {string.Join(", ", ports)}");
     }
 
     public void RequestFailed(string path, Exception failure) => log.Error($"request {path} failed", failure);
@@ -135,7 +135,7 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
     public void PlumbingBroke(AttachmentId attachment, Exception failure) => log.Error($"plumbing {attachment} failed unexpectedly", failure);
 
     public void NeighbourCold(IpAddress vtep, string reason) =>
-        log.Warn($"the neighbour {vtep} could not be warmed, its first packet may be late: {reason}");
+        log.Warn($"the MAC address of {vtep} could not be resolved, its first packet may be late: {reason}");
 
     public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed)
     {

@@ -171,7 +171,7 @@ internal static class ControlPlane
         }
         catch (IOException e)
         {
-            log.Warn($"that the cluster store confirmed this node's blocks could not be noted, the next start asks again: {e.Message}");
+            log.Warn($"the cluster store's confirmation of this node's pod CIDRs could not be saved, so the next start asks again: {e.Message}");
         }
     }
 
@@ -221,7 +221,7 @@ internal static class ControlPlane
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Warn($"what {change.Name} was before could not be noted, and uninstalling will not set it back: {e.Message}");
+            log.Warn($"the previous value of {change.Name} could not be saved, so uninstalling will not restore it: {e.Message}");
         }
     }
 }

@@ -33,7 +33,7 @@ internal sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentL
             }
             catch (KernelException e)
             {
-                log.Warn($"{e.Message}; what others change in the node's network is found after up to a minute");
+                log.Warn($"{e.Message}; changes to the host network are detected after up to a minute");
             }
             catch (OperationCanceledException)
             {

@@ -60,7 +60,7 @@ public sealed partial class ClusterOperations(
         if (networks is not AskResult.Replied)
             return NotDone(networks);
         return new OperationOutcome.Done($"node {name} is removed ({string.Join(", ", removed.Nodes.Select(n => n.Uid))}); "
-            + (freed.IsEmpty ? "nothing was left to free" : $"{string.Join(", ", freed)} rests for {node.Options.Quarantine:g}"));
+            + (freed.IsEmpty ? "nothing was left to free" : $"{string.Join(", ", freed)} is quarantined for {node.Options.Quarantine:g}"));
     }
 
     public async Task<OperationOutcome> FinalizeUpgradeAsync(CancellationToken cancellationToken)
@@ -70,7 +70,7 @@ public sealed partial class ClusterOperations(
         var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, By);
         return await cluster.Entities.Membership.AskAsync(finalize, cancellationToken) is not AskResult.Replied and var answer
             ? NotDone(answer)
-            : new OperationOutcome.Done("the upgrade is final; agents of earlier releases can't take part any more");
+            : new OperationOutcome.Done("the upgrade is final; agents of earlier releases can no longer join");
     }
 
     public async Task<OperationOutcome> AddCidrAsync(ClusterCidr range, CancellationToken cancellationToken)

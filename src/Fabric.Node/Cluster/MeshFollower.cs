@@ -135,7 +135,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
             ? null
             : $"the mesh uses {opened.Overlay.ToString().ToLowerInvariant()} port {opened.OverlayPort} with VNI {opened.Vni}, and "
                 + $"this node's options say {options.Overlay.ToString().ToLowerInvariant()} port {options.OverlayPort} with VNI {options.Vni}; "
-                + "pods here reach no other node: mend --overlay, --overlay-port or --vni";
+                + "pods here reach no other node: correct --overlay, --overlay-port or --vni";
         if (mismatch is not null && mismatch != Mismatch)
             log.Error(mismatch, null);
         Mismatch = mismatch;

@@ -138,7 +138,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         await singletons;
         contact.Forget(SingletonLeaseRecord.LeaseName);
         if (end is NodeLeaseEnd.Displaced displaced)
-            throw new AgentException($"{displaced.Describe()}; this agent stops and leaves everything to that one");
+            throw new AgentException($"{displaced.Describe()}; this agent stops, and the other one takes over");
     }
 
     /// <summary>
@@ -161,7 +161,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         if (await lease.FarewellAsync(leaves ? NodeLeaseState.Left : NodeLeaseState.Stopped) is { } trouble)
             log.Warn($"the cluster could not be told that this agent stops; it will count as unreachable: {trouble}");
         else if (leaves)
-            log.Info("drained and without attachments: this node left the cluster and gave its pod CIDR back");
+            log.Info("drained and without attachments: this node left the cluster and released its pod CIDR");
     }
 
     private void RaiseIncarnation(long to)

@@ -56,7 +56,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
         if (!unused.SequenceEqual(Unused) && !unused.IsEmpty)
         {
             log.Warn($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster, which has {string.Join(", ", cluster)}: "
-                + "fabric cidr add makes it so");
+                + "add it with fabric cidr add");
         }
         Unused = unused;
     }

@@ -39,7 +39,7 @@ public sealed class StoreContact(TimeProvider time, AgentLog log)
         var before = Fault;
         _faults[user] = reason;
         if (_told.Add(reason))
-            log.Warn($"the cluster store can't be used, what is known holds: {reason}");
+            log.Warn($"the cluster store can't be used, so the last known state stays in effect: {reason}");
         if (Fault != before)
             Changes.Raise();
     }

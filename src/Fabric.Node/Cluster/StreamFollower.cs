@@ -86,7 +86,7 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
                 case FoldStep<TState>.Stalled stalled:
                     context.Contact.Reached(Id.ToString());
                     Stall = stalled.Reason;
-                    context.Log.Error($"{Id} stays as it is, and so does what follows from it: {stalled.Reason}", null);
+                    context.Log.Error($"{Id} can't be followed, so its last known state stays in effect: {stalled.Reason}", null);
                     break;
             }
         }

@@ -91,7 +91,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             return (null, $"{what}, so other nodes can't reach this node's pods; restore the address or change --underlay-address");
         return !Next.IsEmpty ? ($"{what}, {string.Join(", ", Next)} is", null)
             : Underlay.FindDefaultAddress() is { } next ? ($"{what}, {next} is", null)
-            : (null, $"{what}, and no default route leads to another one: other nodes can't reach this node's pods");
+            : (null, $"{what}, and no default route provides another one: other nodes can't reach this node's pods");
     }
 
     private (string? Change, string? Fault) WithMtu(UnderlayMtu mtu, bool hasPeers)

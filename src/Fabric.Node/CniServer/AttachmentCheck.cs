@@ -31,7 +31,7 @@ internal sealed class AttachmentCheck(
             if (!await PassesAsync(port, cancellationToken) && !reconciler.IsInStep)
             {
                 return CniErrors.TryAgainLater(
-                    $"{attachment} can't be checked: Open vSwitch does not answer, or is not in step yet", request.Correlation);
+                    $"{attachment} can't be checked: Open vSwitch does not answer, or is not in sync yet", request.Correlation);
             }
             differences.Clear();
             await CompareSwitchAsync(port, differences, cancellationToken);

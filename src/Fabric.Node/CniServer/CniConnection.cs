@@ -7,7 +7,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Node.CniServer;
 
-/// <summary>One connection of the CNI binary: a request, rounds of delegated plugins, a result (docs/cni.md, The wire).</summary>
+/// <summary>One connection of the CNI binary: a request, rounds of delegated plugins, a result (docs/reference/cni.md).</summary>
 /// <remarks>Serves one caller at a time. A peer that stalls loses its connection, and delays nobody else.</remarks>
 public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor, IDisposable
 {

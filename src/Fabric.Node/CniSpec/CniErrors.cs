@@ -4,7 +4,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Node.CniSpec;
 
-/// <summary>Every error that the agent answers a runtime with: the one table behind docs/cni.md.</summary>
+/// <summary>Every error that the agent answers a runtime with: the one table behind docs/reference/cni.md.</summary>
 /// <remarks>Each message says what was wrong, with which value, and what to do about it.</remarks>
 public static class CniErrors
 {
@@ -81,7 +81,7 @@ public static class CniErrors
 
     /// <summary>101: the bridge has no working port for the pod.</summary>
     public static CniError PortFailed(string port, string cause, CorrelationId correlation) =>
-        Make(CniErrorCode.PortFailed, $"port {port} could not be made: {cause}", correlation);
+        Make(CniErrorCode.PortFailed, $"port {port} could not be created: {cause}", correlation);
 
     /// <summary>103: binary and agent speak different versions of the wire frame.</summary>
     public static CniError ProtocolMismatch(int binary, int agent, CorrelationId correlation) => Make(
@@ -107,7 +107,7 @@ public static class CniErrors
     public static CniError AttachmentDiffers(
         AttachmentId attachment, IReadOnlyList<string> differences, CorrelationId correlation) => Make(
         CniErrorCode.AttachmentDiffers,
-        $"{attachment} differs from the result of its ADD: {string.Join("; ", differences)}; delete the pod to attach it anew",
+        $"{attachment} differs from the result of its ADD: {string.Join("; ", differences)}; recreate the pod",
         correlation);
 
     /// <summary>107: a delegated plugin failed without saying why in CNI's form.</summary>
@@ -131,7 +131,7 @@ public static class CniErrors
 
     /// <summary>110: another pod has a port of the node.</summary>
     public static CniError HostPortTaken(HostPort port, string holder, CorrelationId correlation) => Make(
-        CniErrorCode.HostPortTaken, $"host port {port} leads to {holder}; delete that pod, or choose another port", correlation);
+        CniErrorCode.HostPortTaken, $"host port {port} is in use by {holder}; delete that pod, or choose another port", correlation);
 
     /// <summary>An error of one interface among several.</summary>
     /// <param name="place">What asked for the interface: annotation, element and field.</param>
@@ -151,7 +151,7 @@ public static class CniErrors
 }
 
 /// <summary>A CNI error as a value: what the runtime's log will show. Made only by <see cref="CniErrors"/>.</summary>
-/// <param name="Code">One of the codes of docs/cni.md.</param>
+/// <param name="Code">One of the codes of docs/reference/cni.md.</param>
 /// <param name="Message">What failed, with which value, and what to do.</param>
 /// <param name="Details">The correlation id, by which <c>fabric events</c> finds everything behind it, and further
 /// facts.</param>

@@ -30,7 +30,7 @@ internal static class RuntimeConfigReader
             if (ports.Contains(port))
                 continue;
             if (ports.FirstOrDefault(port.Overlaps) is { } other)
-                throw CniJson.Wrong(place, item, $"another host port than {other}, which leads to port {other.ContainerPort} already");
+                throw CniJson.Wrong(place, item, $"another host port than {other}, which is already mapped to port {other.ContainerPort}");
             ports.Add(port);
         }
         return new RuntimeConfig(ports.ToImmutable(), BandwidthOf(json, shapesIngress));

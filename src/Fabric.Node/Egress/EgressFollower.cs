@@ -83,7 +83,7 @@ public sealed class EgressFollower(
                 continue;
             var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
             if (fault is not null && _fault is null)
-                log.Warn($"under which addresses this node's pods leave the cluster can't be journalled, so what was true last holds: {fault}");
+                log.Warn($"the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {fault}");
             _fault = fault;
             Note(before, _journal.State);
             if (fault is null)
@@ -111,8 +111,8 @@ public sealed class EgressFollower(
         _told.RemoveWhere(t => !confined.Contains(t.Pod));
         foreach (var pod in confined.Select(p => EgressChange.Judge(p, objects, pods)).OfType<PodEgress>().Where(p => p.Number is not null && _told.Add(p)))
         {
-            Confined(pod.Pod, $"EgressAddress {objects.First(o => o.Way.Number == pod.Number).Way.Name} selects this pod, whose network has no way out of the "
-                + "cluster: attach the pod to the default network too, or let the object not select it");
+            Confined(pod.Pod, $"EgressAddress {objects.First(o => o.Way.Number == pod.Number).Way.Name} selects this pod, whose network has no route out of the "
+                + "cluster: attach the pod to the default network too, or change the object's selectors");
         }
     }
 

@@ -36,8 +36,8 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
                     (405, "GET or HEAD"),
                 "/startupz" => started() ? (200, "started") : (503, "recovering"),
                 "/healthz" => await pulse.TurnsAsync(context.RequestAborted)
-                    ? (200, "the event loop turns")
-                    : (503, $"the event loop did not turn for {LoopPulse.Deadline.TotalSeconds:0} s"),
+                    ? (200, "the event loop is running")
+                    : (503, $"the event loop has been blocked for {LoopPulse.Deadline.TotalSeconds:0} s"),
                 "/readyz" => await ReadyAsync(context.RequestAborted),
                 _ => (404, "/startupz, /readyz, /healthz"),
             };

@@ -26,9 +26,9 @@ public sealed class NodeMetrics(string version)
 
     private Counter ActorRestarts => Counter("fabric_actor_restarts_total", "How often an actor has failed and recovered from its journal.");
 
-    private Counter Drifts => Counter("fabric_drift_found_total", "Audits that found flows not to be as they should.");
+    private Counter Drifts => Counter("fabric_drift_found_total", "Audits that found foreign or missing flows.");
 
-    private Counter PodEventsDropped => Counter("fabric_pod_events_dropped_total", "Events on Pods that the Kubernetes API did not take, or not in time.");
+    private Counter PodEventsDropped => Counter("fabric_pod_events_dropped_total", "Pod Events that were dropped because the Kubernetes API did not accept them in time.");
 
     public Counter Counter(string name, string help, params string[] labels) => Factory.CreateCounter(name, help, labels);
 

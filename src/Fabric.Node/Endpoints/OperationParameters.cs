@@ -45,7 +45,7 @@ internal sealed class OperationParameters(IQueryCollection query)
         var text = Text("node");
         if (NodeName.Fault(text ?? "") is not { } fault)
             return new NodeName(text!);
-        _fault ??= new AdminError(text is null ? "'node' is needed: which one?" : $"'node': {fault}", "node", text, []);
+        _fault ??= new AdminError(text is null ? "'node' is required" : $"'node': {fault}", "node", text, []);
         return default;
     }
 
@@ -64,7 +64,7 @@ internal sealed class OperationParameters(IQueryCollection query)
         var text = Text("network");
         if (NetworkName.Fault(text ?? "") is not { } fault)
             return new NetworkName(text!);
-        _fault ??= new AdminError(text is null ? "'network' is needed: which one?" : $"'network': {fault}", "network", text, []);
+        _fault ??= new AdminError(text is null ? "'network' is required" : $"'network': {fault}", "network", text, []);
         return default;
     }
 
@@ -88,7 +88,7 @@ internal sealed class OperationParameters(IQueryCollection query)
         var cidrs = List("subnet", "ADDRESS/PREFIX with the host bits zero, like 10.9.0.0/16", (string s, out Cidr cidr) =>
             Cidr.TryParse(s, CultureInfo.InvariantCulture, out cidr));
         if (cidrs.IsEmpty)
-            _fault ??= new AdminError("'subnet' is needed: which addresses?", "subnet", null, []);
+            _fault ??= new AdminError("'subnet' is required", "subnet", null, []);
         var gateways = List("gateway", "an IP address", (string s, out IpAddress address) =>
             IpAddress.TryParse(s, CultureInfo.InvariantCulture, out address));
         var excluded = List("exclude", "an IP address or a CIDR", (string s, out Cidr cidr) =>

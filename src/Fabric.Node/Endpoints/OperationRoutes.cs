@@ -46,7 +46,7 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
                 OperationOutcome.Done done => done.What,
                 OperationOutcome.Refused refused =>
                     throw new AdminException(refused.Code is RejectionCode.UnknownNode or RejectionCode.UnknownNetwork ? 404 : 409, refused.Message),
-                OperationOutcome.Unavailable failed => throw new AdminException(503, $"not surely done: {failed.Reason}. Ask again, a repeat does no harm"),
+                OperationOutcome.Unavailable failed => throw new AdminException(503, $"outcome unknown: {failed.Reason}. It is safe to repeat the command"),
                 var other => throw new InvariantBrokenException($"unexpected outcome {other}"),
             };
         });

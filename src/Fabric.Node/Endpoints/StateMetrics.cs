@@ -17,11 +17,11 @@ public sealed class StateMetrics : IMetricSource
     {
         var state = facts.State;
         metrics.Set("fabric_ports", "Pod interfaces by stage.", "stage", CountBy(state.Ports.Values.Select(p => p.Stage), PortStage.Absent));
-        metrics.Set("fabric_pool_addresses", "Addresses of each pool that are used, free or resting.", ["pool", "state"],
+        metrics.Set("fabric_pool_addresses", "Addresses of each pool by state: used, free, or resting (quarantined).", ["pool", "state"],
             PortAnswers.Ips(facts.Now, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
                 new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Resting) }));
         metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", facts.Programmed.Length);
-        metrics.Set("fabric_reconcile_lag_events", "Journal events that ports and flows do not agree with yet.", Math.Max(0, state.Ordering - facts.ReconciledOrdering));
+        metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.", Math.Max(0, state.Ordering - facts.ReconciledOrdering));
         metrics.Set("fabric_switch_connected", "1 while the session with Open vSwitch is up.", facts.SwitchConnected);
         metrics.Set("fabric_mailbox_depth_max", "The deepest mailbox of all entities.", facts.MailboxDepth);
         metrics.Set("fabric_actors", "The entities' actors: alive, or stopped and taking no commands.", "state",
@@ -45,12 +45,12 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_members", "The cluster's members by state.", "state",
             CountBy(cluster.Members.Where(m => !m.IsFormer).Select(m => m.State), MemberState.Removed));
         metrics.Set("fabric_singleton_holder", "1 if the cluster's singletons run on this node.", cluster.IsSingleton);
-        metrics.Set("fabric_pod_cidr_blocks", "Blocks of each cluster CIDR: all (total), held by nodes, resting after they were freed.", ["cluster_cidr", "state"],
+        metrics.Set("fabric_pod_cidr_blocks", "Pod CIDRs of each cluster CIDR by state: total, assigned, or resting (quarantined).", ["cluster_cidr", "state"],
             cluster.ClusterCidrs.SelectMany(c => new (string[], double)[]
             {
                 ([$"{c.Range.Cidr}", "total"], c.Blocks), ([$"{c.Range.Cidr}", "assigned"], c.Assigned), ([$"{c.Range.Cidr}", "resting"], c.Resting),
             }));
-        metrics.Set("fabric_cluster_streams_stalled", "Streams of the cluster that hold what this version can't read.", cluster.Stalls.Length);
+        metrics.Set("fabric_cluster_streams_stalled", "Cluster streams with events that this version can't read.", cluster.Stalls.Length);
     }
 
     private static void Collect(NodeMetrics metrics, RemotingFacts remoting)
@@ -58,7 +58,7 @@ public sealed class StateMetrics : IMetricSource
         var reachable = remoting.Members.Count(m => m.IsReachable);
         metrics.Set("fabric_agents", "The agents of the Akka cluster, as this one sees them: reachable or not.", "state",
             [("reachable", reachable), ("unreachable", remoting.Members.Length - reachable)]);
-        var refusals = metrics.Counter("fabric_remoting_refusals_total", "Connections of others that remoting has refused.", "reason");
+        var refusals = metrics.Counter("fabric_remoting_refusals_total", "Connections to the agent's cluster port that were refused.", "reason");
         foreach (var (reason, count) in remoting.Refusals)
             refusals.WithLabels(JsonNamingPolicy.SnakeCaseLower.ConvertName($"{reason}")).IncTo(count);
     }

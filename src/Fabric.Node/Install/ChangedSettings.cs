@@ -37,7 +37,7 @@ public sealed class ChangedSettings(string stateDir, string bootId)
                 sysctl.Set(name, note.Before);
             report(now == note.After
                 ? $"{name.Replace('/', '.')} set back from {note.After} to {note.Before}"
-                : $"{name.Replace('/', '.')} is left at {now}: somebody has changed it since");
+                : $"{name.Replace('/', '.')} is left at {now}: it has been changed since");
         }
     }
 

@@ -111,7 +111,7 @@ public sealed class CniInstaller(
             var copy = list.Path + ".rejected";
             Install(copy, edited, mode);
             log.Warn($"{NameOf(list.Path)} is rewritten, and the edited file is kept as {NameOf(copy)}: "
-                + (list.ReplacesDamaged ? "it is no network configuration list" : $"the agent manages these values: {string.Join("; ", list.Overruled)}"));
+                + (list.ReplacesDamaged ? "it is not a network configuration list" : $"the agent manages these values: {string.Join("; ", list.Overruled)}"));
         }
         Install(list.Path, content, mode);
     }

@@ -48,9 +48,9 @@ public static class Conflist
     public static JsonObject Read(ReadOnlySpan<byte> content)
     {
         if (JsonNode.Parse(content, null, new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject list)
-            throw new JsonException("it is no JSON object");
+            throw new JsonException("it is not a JSON object");
         if (list["plugins"] is not JsonArray plugins || plugins.Any(p => TypeOf(p) is null))
-            throw new JsonException("its \"plugins\" are no list of plugins with a \"type\"");
+            throw new JsonException("its \"plugins\" are not a list of plugins with a \"type\"");
         return list;
     }
 

@@ -56,7 +56,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
                 return null;
             // Somebody may be writing it just now.
             _damaged = content;
-            throw new IOException($"{path} is no network configuration list: {CniJson.SyntaxFault(e)}", e);
+            throw new IOException($"{path} is not a network configuration list: {CniJson.SyntaxFault(e)}", e);
         }
     }
 

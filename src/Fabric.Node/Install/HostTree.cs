@@ -51,7 +51,7 @@ public sealed class HostTree(string root)
         }
         catch (TomlException e)
         {
-            throw new IOException($"{path} is no TOML: {e.Message}", e);
+            throw new IOException($"{path} is not valid TOML: {e.Message}", e);
         }
         catch (UnauthorizedAccessException e)
         {

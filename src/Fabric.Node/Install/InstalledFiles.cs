@@ -71,7 +71,7 @@ public sealed class InstalledFiles(string stateDir)
             // With a list that calls a plugin which is gone, the runtime would call the node ready and start no pod.
             if (File.Exists(path) && others is null && !digests.Contains(Digest(content)))
             {
-                report($"{name} is left: somebody has changed it since Fabric wrote it");
+                report($"{name} is left: it has been changed since Fabric wrote it");
                 isAllGone = false;
                 continue;
             }

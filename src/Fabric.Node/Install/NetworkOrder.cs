@@ -35,7 +35,7 @@ public static class NetworkOrder
             return null;
         var hint = $"remove {first}, or give it a name that comes after {name}";
         if (PluginsIn(files[first]) is not { Length: > 0 } plugins)
-            return $"{first} is no network configuration and comes before {name}: containerd then uses none, and no pod starts; {hint}";
+            return $"{first} is not a network configuration and comes before {name}: containerd then uses none, and no pod starts; {hint}";
         if (plugins.Any(p => CallsFabric(p) || (Callers.Contains(TypeOf(p)) && MayFindFabric(p, name, files))))
             return null;
         return $"pods don't get Fabric's network: the runtime uses {first}, which comes before {name} and calls {string.Join(", ", plugins.Select(TypeOf))}; {hint}";

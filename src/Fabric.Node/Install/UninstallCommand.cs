@@ -24,7 +24,7 @@ internal static class UninstallCommand
     {
         var shared = s_shared.ToDictionary(name => name, Like);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
-        var force = new Option<bool>("--force") { Description = "Go on although pods are attached. They lose their network." };
+        var force = new Option<bool>("--force") { Description = "Continue although pods are attached. They lose their network." };
         var stay = new Option<bool>("--stay") { Description = "Try until nothing is left, then wait for SIGTERM: for a DaemonSet, which restarts what ends." };
         var health = new Option<string>("--health-address")
         {
@@ -36,8 +36,8 @@ internal static class UninstallCommand
             if (given.GetValue(health) is { } text and not "off" && !IPEndPoint.TryParse(text, out _))
                 given.AddError($"--health-address: '{text}' must be an address with a port, such as 127.0.0.1:9440, or off");
         });
-        var command = new Command("uninstall", "Removes everything that the agent has put on this machine, and says what became of each thing.\n\n"
-            + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that somebody has changed.\n\n"
+        var command = new Command("uninstall", "Removes everything that the agent has put on this machine, and reports each removal.\n\n"
+            + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.\n\n"
             + "Options that are the agent's too come from the same environment variables and YAML file.\n\n"
             + "Example:\n  fabric-node uninstall --state-dir /var/lib/fabric")
         {

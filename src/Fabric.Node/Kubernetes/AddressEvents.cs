@@ -65,7 +65,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         AddressHolder service, ImmutableArray<(IpAddress Address, AddressPlaces.Place Place)> changed, CancellationToken cancellationToken)
     {
         var text = string.Join("; ", changed.GroupBy(c => (c.Place.Node, c.Place.Reason)).Select(same =>
-            $"{(same.Key.Node is { } at ? $"node {at}" : "no node")} answers for {string.Join(", ", same.Select(c => c.Address))}: {same.Key.Reason}"));
+            $"{(same.Key.Node is { } at ? $"node {at}" : "no node")} announces {string.Join(", ", same.Select(c => c.Address))}: {same.Key.Reason}"));
         var (type, reason) = changed.Any(c => c.Place.Node is null) ? ("Warning", Unanswered) : ("Normal", Placed);
         var occasion = changed.Max(c => c.Place.Since).ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
         try
@@ -77,11 +77,11 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            log.Warn($"{service} could not be told who answers for its addresses: {e.Message}");
+            log.Warn($"the Event about the announcing node of {service} could not be written: {e.Message}");
         }
         catch (KubernetesException e)
         {
-            _writes.Failed("Services can't be told who answers for their addresses, it is tried again", e);
+            _writes.Failed("Events about announcing nodes can't be written, and are tried again", e);
             return false;
         }
         _writes.Succeeded();

@@ -83,7 +83,7 @@ public static class NodeNetworkReport
                 $"no answer from {string.Join(", ", silent.Take(MostNames))}{(silent.Length > MostNames ? $" and {silent.Length - MostNames} more" : "")}", facts.At, before)],
             { Fault: { } fault } => [Condition(Type, "False", "NotJoined", fault, facts.At, before)],
             { IsUp: true } => [Condition(Type, "True", "Joined", "the agents are one cluster", facts.At, before)],
-            { IsHeard: true } => [Condition(Type, "True", "Connected", "the agents' cluster hears of this one, which has no seat in it", facts.At, before)],
+            { IsHeard: true } => [Condition(Type, "True", "Connected", "this agent is a client of the cluster of agents", facts.At, before)],
             _ => [Condition(Type, "Unknown", "Joining", "this agent joins the others", facts.At, before)],
         };
     }

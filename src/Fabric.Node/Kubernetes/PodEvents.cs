@@ -78,7 +78,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             while (_calls.Reader.TryRead(out var call))
             {
                 if (_troubles.Judge(call, Now()) is var (reason, message))
-                    Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} tells more");
+                    Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} shows the details");
             }
             _wantsSuccess = _troubles.Any;
         }

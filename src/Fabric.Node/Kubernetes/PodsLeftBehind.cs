@@ -53,5 +53,5 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodNote>?> pods, AgentLog lo
     /// <summary>What an operator is told of them; null if there are none.</summary>
     public static string? Sentence(ImmutableArray<string> names) => names.IsEmpty ? null
         : $"these pods are older than the agent's installation and have no network: {string.Join(", ", names.Take(10))}"
-            + $"{(names.Length > 10 ? $" and {names.Length - 10} more" : "")}; delete them, so that new ones take their place";
+            + $"{(names.Length > 10 ? $" and {names.Length - 10} more" : "")}; recreate them";
 }

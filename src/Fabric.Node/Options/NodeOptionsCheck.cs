@@ -153,7 +153,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             case ['/', ..]:
                 return new KubernetesPlace(Kubeconfig: text);
             default:
-                errors.Add($"{raw.Source("kubernetes")}: '{text}' is none of auto, off, in-cluster and the absolute path of a kubeconfig");
+                errors.Add($"{raw.Source("kubernetes")}: '{text}' is not one of auto, off, in-cluster and the absolute path of a kubeconfig");
                 return null;
         }
     }
@@ -291,7 +291,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         var text = raw.Text(name)!;
         if (choices.Contains(text, StringComparer.Ordinal))
             return text;
-        errors.Add($"{raw.Source(name)}: '{text}' is none of {string.Join(", ", choices)}");
+        errors.Add($"{raw.Source(name)}: '{text}' is not one of {string.Join(", ", choices)}");
         return choices[0];
     }
 
@@ -373,7 +373,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         // Enum.TryParse takes numbers too, also such as are no level.
         if (text.All(char.IsAsciiLetter) && Enum.TryParse<LogLevel>(text, ignoreCase: true, out var level) && level != LogLevel.None)
             return level;
-        errors.Add($"{raw.Source("log-level")}: '{text}' is none of trace, debug, information, warning, error, critical");
+        errors.Add($"{raw.Source("log-level")}: '{text}' is not one of trace, debug, information, warning, error, critical");
         return LogLevel.Information;
     }
 }

@@ -162,7 +162,7 @@ internal sealed class ConnectionRecorder(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            log.Warn($"the record of connections in {path} can't be read and begins anew: {e.Message}");
+            log.Warn($"the record of connections in {path} can't be read, and is started again: {e.Message}");
         }
     }
 

@@ -163,14 +163,14 @@ internal sealed class PolicyAdmission(
             if (isNew)
                 policies.Close(pod.Namespace, pod.Name);
         });
-        var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API tells: {why}";
+        var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API answers: {why}";
         if (!_isClosing)
             log.Warn($"pod {pod} is closed, and so are others until the Kubernetes API answers: {text}");
         _isClosing = true;
         report(pod, text);
     }
 
-    private static string NobodyKnows(string pods) => $"nobody could say which policies select pod {pods}";
+    private static string NobodyKnows(string pods) => $"it is not known which policies select pod {pods}";
 
     /// <summary>
     /// Asks for attached pods whose labels are not known, until they are. As a rule the watch brings them first, but it has nothing of a container without

@@ -63,7 +63,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
             }
             catch (KubernetesException e)
             {
-                _writes.Failed($"what is wrong with {policy} could not be written to it, it is tried again", e);
+                _writes.Failed($"the errors of {policy} could not be written to it, and are tried again", e);
                 return false;
             }
         }

@@ -146,7 +146,7 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
             _wake.Set();
             await _wrote.WaitAsync(seen, cancellationToken);
             if (_written >= wanted || _fault is not null)
-                return _written >= wanted ? null : $"what policies mean for the pod can't be journalled: {_fault}";
+                return _written >= wanted ? null : $"the pod's policy rules can't be journalled: {_fault}";
         }
     }
 
@@ -225,7 +225,7 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
             var fault = await _journal.WriteAsync(
                 state => PolicyChangeParts.Of(_admission.IsKnown ? _policies.ChangeFrom(state, step) : _admission.ChangeWhileUnknown(state)));
             if (fault is not null && _fault is null)
-                _log.Warn($"what policies mean for this node's pods can't be journalled, so what was true last holds: {fault}");
+                _log.Warn($"this node's policy rules can't be journalled, so the previous ones stay in effect: {fault}");
             _fault = fault;
             if (fault is null)
                 (_next, _written) = (null, step.Number);
@@ -258,7 +258,7 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
         if (_objects.Fault is { } silence)
             yield return $"policies are as last read: {silence}";
         if (_fault is not null)
-            yield return $"what policies mean for this node's pods can't be journalled, so what was true last holds: {_fault}";
+            yield return $"this node's policy rules can't be journalled, so the previous ones stay in effect: {_fault}";
         if (_services.Fault is { } outside)
             yield return outside;
         if (WithoutServices is { } unknown)
@@ -278,7 +278,7 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
                     : "isolated pods reach every Service that has endpoints outside of the pods' addresses, ")
                 + (_peers.AreServicesForbidden
                     ? $"because {WatchedPeers.NoRightToServices}"
-                    : "because no agent has told yet which these are");
+                    : "because no agent has reported these Services yet");
         }
     }
 

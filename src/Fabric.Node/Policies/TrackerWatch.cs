@@ -50,7 +50,7 @@ internal sealed class TrackerWatch(Func<NodeState> state, string runDirectory, S
         }
         else if (_told is not null && Load.Share < RoomAgain)
         {
-            log.Info("the connection tracker has room again");
+            log.Info("the conntrack table is below 90% of its limit again");
             _told = null;
         }
     }

@@ -131,7 +131,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             : status.Members is { IsDefaultOrEmpty: false } members ? members[Random.Shared.Next(members.Length)]
             : null;
         if (place is null)
-            throw new IOException("no agent is known that works for all");
+            throw new IOException("no agent is known to run the singletons");
         using var silent = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watching = isMember ? CancelWhenSilentAsync(cluster, holder!.Value, silent) : Task.CompletedTask;
         try
@@ -248,7 +248,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (silent.Length == 0 && lost < (_contact.WasThere ? ReturnsWithin : JoinsWithin))
             return null;
         var what = silent.Length > 0 ? $"no answer from {Names(silent)}"
-            : cluster.Status.IsUp ? $"no way between this agent and {Names([.. cluster.Status.Apart])}"
+            : cluster.Status.IsUp ? $"no connection between this agent and {Names([.. cluster.Status.Apart])}"
             : $"this agent has not joined the others{(_trouble is { } why ? $": {why}" : "")}";
         return $"{what}. TCP port {address.Port} must be open between the nodes";
     }

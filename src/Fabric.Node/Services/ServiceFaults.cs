@@ -49,7 +49,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
             }
             catch (KubernetesException e)
             {
-                _writes.Failed($"what is wrong with Service {service} could not be written to it, it is tried again", e);
+                _writes.Failed($"the Event about errors of Service {service} could not be written, and is tried again", e);
                 return false;
             }
             _said[service] = text;

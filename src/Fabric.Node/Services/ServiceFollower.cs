@@ -172,7 +172,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
         {
             var fault = await _journal.WriteAsync(state, because, cancellationToken);
             if (fault is not null && _fault is null)
-                _log.Warn($"what this node serves for Services can't be journalled: {fault}");
+                _log.Warn($"this node's Services can't be journalled: {fault}");
             _fault = fault;
             if (fault is not null)
                 return;
@@ -192,7 +192,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
         else if (!_fold.State.Services.AreRead)
             yield return "the cluster's Services have not been read yet";
         if (_fault is not null)
-            yield return $"what this node serves for Services can't be journalled: {_fault}";
+            yield return $"this node's Services can't be journalled: {_fault}";
         if (_kubeProxy.Fault is { } rules)
             yield return rules;
     }

@@ -16,7 +16,7 @@ internal static class OvsProgram
     {
         var all = candidates.ToArray();
         return all.FirstOrDefault(File.Exists) ?? throw new ScratchSwitchException(
-            $"Open vSwitch is not installed here: there is none of {string.Join(", ", all)}") { IsNotInstalled = true };
+            $"Open vSwitch is not installed here: there is not one of {string.Join(", ", all)}") { IsNotInstalled = true };
     }
 
     /// <summary>Runs a program to its end. A daemon with <c>--detach</c> returns when it serves its sockets.</summary>

@@ -109,7 +109,7 @@ public sealed class UnixctlClient(string socketPath)
         }
         catch (SocketException exception)
         {
-            throw new UnixctlException(operation, $"nobody answers at {SocketPath}: {exception.Message}", isTransient: true, exception);
+            throw new UnixctlException(operation, $"nothing listens at {SocketPath}: {exception.Message}", isTransient: true, exception);
         }
     }
 

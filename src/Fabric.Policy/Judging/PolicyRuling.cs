@@ -21,7 +21,7 @@ public sealed record PolicyRuling(
 
     /// <summary>Who decided, in words that go on from "dropped: ".</summary>
     public string Reason => Service is { } service
-        ? $"{Decision}; the Service at {service.Target} port {service.Port} leads to {Connection.Target} port {Connection.Port}"
+        ? $"{Decision}; the Service at {service.Target} port {service.Port} forwards to {Connection.Target} port {Connection.Port}"
         : Decision;
 
     private string Decision => Outcome switch
@@ -31,7 +31,7 @@ public sealed record PolicyRuling(
         PolicyOutcome.Denied => $"denied by {Rule}",
         PolicyOutcome.Closed => Direction == PolicyDirection.Ingress
             ? $"pod {Pod.Key} is closed, because the policies that select it are not known yet: only its own node reaches it"
-            : $"pod {Pod.Key} is closed, because the policies that select it are not known yet: it reaches nobody",
+            : $"pod {Pod.Key} is closed, because the policies that select it are not known yet: its egress traffic is dropped",
         _ => Isolating.IsEmpty
             ? $"NetworkPolicies isolate pod {Pod.Key} for {Names.Of(Direction)}, and have no rule for it"
             : $"no rule of {List(Isolating)} allows it",
@@ -46,7 +46,7 @@ public sealed record PolicyRuling(
             return Outcome switch
             {
                 PolicyOutcome.Denied => $"change {Rule}, or put a rule that accepts {Connection.Service} {from}{to} before it",
-                PolicyOutcome.Closed => "wait until the Kubernetes API has told the pod's labels: fabric status says whether it answers",
+                PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
                 PolicyOutcome.NoRule when Closest is [{ IsOtherPort: true } near, ..] => $"add {Connection.Service} to the ports of {near.Rule}",
                 PolicyOutcome.NoRule when Closest is [var near, ..] => Direction == PolicyDirection.Ingress
                     ? $"give the client what {near.Rule} asks for ({near.Peers}), or add the client there"

@@ -10,7 +10,7 @@ public static class PolicyWords
     public static string Peers(ImmutableArray<string>? peers) => peers switch
     {
         null => "everyone",
-        [] => "nobody",
+        [] => "no peer",
         { } names => string.Join(", ", names),
     };
 

@@ -88,9 +88,9 @@ internal sealed class NamespacedPolicyReader
                 continue;
             var (pods, namespaces, block) = (item["podSelector"], item["namespaceSelector"], item["ipBlock"]);
             if (pods.IsMissing && namespaces.IsMissing && block.IsMissing)
-                item.Wrong("must have podSelector, namespaceSelector or ipBlock; it matches nobody");
+                item.Wrong("must have podSelector, namespaceSelector or ipBlock; it matches nothing");
             else if (!block.IsMissing && !(pods.IsMissing && namespaces.IsMissing))
-                item.Wrong("must not have ipBlock beside a selector: make two peers of it; it matches nobody");
+                item.Wrong("must not have ipBlock beside a selector: make two peers of it; it matches nothing");
             else if (!block.IsMissing && Block(block) is { } read)
                 blocks.Add(read);
             else if (block.IsMissing && Scope(pods, namespaces) is { } scope)

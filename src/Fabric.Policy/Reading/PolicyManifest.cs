@@ -25,7 +25,7 @@ public static partial class PolicyManifest
         var metadata = Metadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);
         JsonElement? spec = Field(o, "spec") is { ValueKind: not JsonValueKind.Undefined } given ? given : null;
         if (spec is null)
-            problems.Add(new PolicyProblem("spec", "", "it says which pods the policy selects, and whom it allows"));
+            problems.Add(new PolicyProblem("spec", "", "it has the policy's selector and rules"));
         var policy = kind == NetworkPolicyObject.Resource ? PolicyReader.Read(new NetworkPolicyObject(metadata, spec))
             : kind == ClusterNetworkPolicyObject.Resource ? PolicyReader.Read(new ClusterNetworkPolicyObject(metadata, spec))
             : PolicyReader.Read(new MultiNetworkPolicyObject(metadata, spec));

@@ -19,5 +19,5 @@ internal sealed class ProblemList
     }
 
     public ImmutableArray<PolicyProblem> ToImmutable() => _more == 0 ? [.. _problems]
-        : [.. _problems, new PolicyProblem("spec", $"wrong in {_more} more places", "mend the others first")];
+        : [.. _problems, new PolicyProblem("spec", $"wrong in {_more} more places", "fix the others first")];
 }

@@ -67,7 +67,7 @@ internal static partial class SelectorReader
     {
         if (KeyForm().IsMatch(key))
             return true;
-        at.Wrong($"'{key}' is no label's key: that is a name of up to 63 letters, digits, '-', '_' and '.', perhaps behind a domain and '/'");
+        at.Wrong($"'{key}' is not a valid label key: that is a name of up to 63 letters, digits, '-', '_' and '.', perhaps behind a domain and '/'");
         return false;
     }
 

@@ -64,7 +64,7 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
 
     private JournalException Failed(string what, KubernetesException e) => new(
         $"{what} secret {ns}/{Name}", e.Fault is ApiFault.NotFound or ApiFault.Forbidden
-            ? $"{e.Message}; apply the manifest of this version, which makes the Secret and the right to it"
+            ? $"{e.Message}; apply the manifest of this version, which creates the Secret and its RBAC rule"
             : e.Message,
         isTransient: true, e);
 

@@ -32,7 +32,7 @@ public sealed partial class AgentCluster
                 }
                 catch (JournalException e)
                 {
-                    _trouble.Met($"seats can't be read: {e.Message}");
+                    _trouble.Met($"member slots can't be read: {e.Message}");
                 }
                 await Quiet.Delay(options.LookForSeatEvery, time, cancellationToken);
                 cancellationToken.ThrowIfCancellationRequested();

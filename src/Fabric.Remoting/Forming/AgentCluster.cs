@@ -172,7 +172,7 @@ public sealed partial class AgentCluster(
                     (epoch, _joinsFirstPart) = (founded > 0 ? founded : EpochOf(system, look), false);
                 status = Seen(status, look);
                 if (_plan.MovesUp(look, seat.Number, options.Node))
-                    return "a control seat is free: this agent takes it";
+                    return "a control plane member slot is free: this agent takes it";
                 if (HasComeApart(look, epoch))
                 {
                     _joinsFirstPart = true;
@@ -205,7 +205,7 @@ public sealed partial class AgentCluster(
                 return $"cluster {joining.Epoch} does not let this agent in: it tries again from the beginning";
             seat.Record = seat.Record with { Epoch = epoch };
             if (seat.Due == TimeSpan.Zero && !await seat.WriteAsync(cancellationToken))
-                return "another agent has taken this one's seat";
+                return "another agent has taken this one's member slot";
             // Who is told that this agent is up may rely on the others' knowing it.
             Tell(status with { Epoch = epoch });
             await _watcher.WaitAsync(seen, epoch == 0 ? LookSoon : Pause(seat), cancellationToken);

@@ -16,7 +16,7 @@ internal sealed class GuestsSerializer(ExtendedActorSystem system) : SerializerW
 
     public override byte[] ToBinary(object obj) => obj is GuestsHere guests
         ? Encoding.UTF8.GetBytes(string.Join('\n', guests.Nodes))
-        : throw new SerializationException($"{obj.GetType()} is no message about guests");
+        : throw new SerializationException($"{obj.GetType()} is not a message about cluster clients");
 
     public override object FromBinary(byte[] bytes, string manifest) => manifest == Here
         ? new GuestsHere([.. Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries)])

@@ -37,7 +37,7 @@ internal static class PageServer
         var first = Task.Run(() => past.AtAsync(null, cancellationToken), cancellationToken);
         WaitingLine.End();
         Console.Out.Write($"{app.Urls.Single()}/?{Visitors.TokenParameter}={visitors.Token}\n");
-        await Console.Error.WriteLineAsync("The link works once. Ctrl-C ends the page.");
+        await Console.Error.WriteLineAsync("The link works once. Ctrl-C stops the web UI.");
         try
         {
             await first;

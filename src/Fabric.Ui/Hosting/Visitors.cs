@@ -32,7 +32,7 @@ internal sealed class Visitors
         response.Headers["Referrer-Policy"] = "no-referrer";
         response.Headers.CacheControl = "no-store";
         if (!IsThisMachine(request.Host) || request.Headers.Origin is { Count: > 0 } origin && origin != $"http://{request.Host}")
-            await RefuseAsync(context, "This page answers only under this machine's own name: open http://127.0.0.1 with its port.");
+            await RefuseAsync(context, "The web UI answers only on the loopback address: open http://127.0.0.1 with its port.");
         else if (IsSame(request.Cookies[NameOf(request)], _cookie))
             await next(context);
         else if (request.Query.TryGetValue(TokenParameter, out var token) && IsSame(token, _token))
@@ -41,7 +41,7 @@ internal sealed class Visitors
         else if (request.Headers["Sec-Fetch-Site"] == "cross-site" && request.Headers["Sec-Fetch-Mode"] == "navigate")
             await GoOnAsync(context, $"{request.Path}{request.QueryString}");
         else
-            await RefuseAsync(context, "This link has been used, or is another page's: start fabric ui again, and open the link that it prints.");
+            await RefuseAsync(context, "This link has been used, or belongs to another web UI: start fabric ui again, and open the link that it prints.");
     }
 
     private async Task WelcomeAsync(HttpContext context)

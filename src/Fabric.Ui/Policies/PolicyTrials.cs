@@ -19,7 +19,7 @@ internal sealed class PolicyTrials(JournalSource journals) : IPolicyTrials
     {
         if (journals.AdminSocket is not { } socket)
         {
-            throw new CommandException(ExitCode.Unreachable, "The file is in order. Only agents can say whom it would cut off, and this page shows journals "
+            throw new CommandException(ExitCode.Unreachable, "The file is valid. A dry run needs agents, and this web UI shows journals "
                 + "without one: open it on a node, or run fabric policy test there.");
         }
         using var agent = new AgentClient(socket);

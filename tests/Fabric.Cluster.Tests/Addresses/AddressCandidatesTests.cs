@@ -48,7 +48,7 @@ public sealed class AddressCandidatesTests
         world.NodeObjects.SetLabels(world.Nodes[0].Name, "edge");
         world.NodeObjects.SetLabels(world.Nodes[2].Name);
         await world.Until(async () => await world.PlaceOfAsync(Address) == world.Nodes[0].Name);
-        Assert.Equal("node node-0002 may not any more: the nodeSelector of address pool dmz does not select it", (await PlaceAsync(world, Address)).Reason);
+        Assert.Equal("node node-0002 is no longer eligible: the nodeSelector of address pool dmz does not select it", (await PlaceAsync(world, Address)).Reason);
     });
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class AddressCandidatesTests
         await SettleAsync(world);
         api.Pool("dmz", "192.0.2.10-192.0.2.19");
         await world.Until(() => api.Says("dmz") != "nothing");
-        Assert.EndsWith("overlaps 192.0.2.11, node node-0001's address: take that out", api.Says("dmz"), StringComparison.Ordinal);
+        Assert.EndsWith("overlaps 192.0.2.11, node node-0001's address: remove it from the pool", api.Says("dmz"), StringComparison.Ordinal);
         Assert.Equal(IpAddress.Parse("192.0.2.11"), Assert.Single(world.Nodes[0].Mesh!.Joined[world.Nodes[1].Name].Addresses ?? []));
     });
 

@@ -17,7 +17,7 @@ public sealed class AddressPlacementTests
         var first = (await world.PlaceOfAsync(Address))!.Value;
         await world.DrainAsync(first, isDrained: true);
         await world.Until(async () => await world.PlaceOfAsync(Address) is { } now && now != first);
-        Assert.Equal($"node {first} may not any more: it is drained", (await world.PlacesAsync()).Places[IpAddress.Parse(Address)].Reason);
+        Assert.Equal($"node {first} is no longer eligible: it is drained", (await world.PlacesAsync()).Places[IpAddress.Parse(Address)].Reason);
         await world.DrainAsync(first, isDrained: false);
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
         Assert.NotEqual(first, await world.PlaceOfAsync(Address));
@@ -81,7 +81,7 @@ public sealed class AddressPlacementTests
         await world.Until(async () => await world.PlaceOfAsync(Address) == new NodeName("node-0002"));
         api.Endpoints("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is null);
-        Assert.StartsWith("its Service takes connections only at nodes with endpoints of its own",
+        Assert.StartsWith("its Service has externalTrafficPolicy Local",
             (await world.PlacesAsync()).Places[IpAddress.Parse(Address)].Reason, StringComparison.Ordinal);
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);

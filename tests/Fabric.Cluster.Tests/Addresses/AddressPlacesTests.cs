@@ -20,9 +20,9 @@ public sealed class AddressPlacesTests
         Assert.Equal([2, 2, 2], Names("a b c").Select(n => _state.At(n).Length));
         Assert.Equal("", Sync("a b c", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
         var before = _state.Places;
-        Assert.Equal("node d may answer for addresses", Sync("a b c d", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
+        Assert.Equal("node d may announce virtual IPs", Sync("a b c d", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
         Assert.Equal(before, _state.Places);
-        Assert.Equal("no node answers for 192.0.2.1, 192.0.2.2 any more: nobody has them", Sync("a b c d", "192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
+        Assert.Equal("no node announces 192.0.2.1, 192.0.2.2 any more: released", Sync("a b c d", "192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
     }
 
     [Fact]
@@ -30,15 +30,15 @@ public sealed class AddressPlacesTests
     {
         Sync("a b", "192.0.2.1");
         var (first, second) = _state.At(new NodeName("a")).IsEmpty ? ("b", "a") : ("a", "b");
-        Assert.Equal($"node {first} answers for no addresses: it is silent; node {second} answers for 192.0.2.1: node {first} can't: it is silent",
+        Assert.Equal($"node {first} announces no virtual IPs: it is silent; node {second} announces 192.0.2.1: node {first} can't: it is silent",
             Fail(first, "it is silent"));
         Assert.Equal("", Fail(first, "another one says so too"));
-        Assert.Equal($"node {second} answers for no addresses: Open vSwitch is away; no node answers for 192.0.2.1: "
+        Assert.Equal($"node {second} announces no virtual IPs: Open vSwitch is away; no node announces 192.0.2.1: "
             + "none of a (" + _state.Failed.GetValueOrDefault(new NodeName("a"), new Failure("Open vSwitch is away", At)).Reason + "), b ("
             + _state.Failed.GetValueOrDefault(new NodeName("b"), new Failure("Open vSwitch is away", At)).Reason + ") can", Fail(second, "Open vSwitch is away"));
         Assert.Equal("", Sync("a b", "192.0.2.1"));
-        Assert.Equal($"node {first} can answer for addresses again; node {first} answers for 192.0.2.1: a node may answer for it again", Return(first));
-        Assert.Equal($"node {second} can answer for addresses again", Return(second));
+        Assert.Equal($"node {first} can announce virtual IPs again; node {first} announces 192.0.2.1: a node may announce it again", Return(first));
+        Assert.Equal($"node {second} can announce virtual IPs again", Return(second));
         Assert.Equal("", Return(second));
         Assert.Equal(new NodeName(first), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
     }
@@ -47,7 +47,7 @@ public sealed class AddressPlacesTests
     public void Of_two_nodes_that_report_each_other_the_first_one_is_heard()
     {
         Sync("a b c", "192.0.2.1@a,b");
-        Assert.StartsWith("node b answers for no addresses: it is silent", Fail("b", "it is silent", by: "a"), StringComparison.Ordinal);
+        Assert.StartsWith("node b announces no virtual IPs: it is silent", Fail("b", "it is silent", by: "a"), StringComparison.Ordinal);
         Assert.Equal("", Fail("a", "it is silent", by: "b"));
         Assert.Equal(new NodeName("a"), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
     }
@@ -56,9 +56,9 @@ public sealed class AddressPlacesTests
     public void A_node_that_may_not_answer_any_more_says_why()
     {
         Sync("a", "192.0.2.1");
-        Assert.Equal("node b may answer for addresses; node a may not answer for addresses: it is drained; "
-            + "node b answers for 192.0.2.1: node a may not any more: it is drained", Sync("b", "192.0.2.1", a: "it is drained"));
-        Assert.Equal("node b may not answer for addresses: no member any more; no node answers for 192.0.2.1: no node may answer for addresses",
+        Assert.Equal("node b may announce virtual IPs; node a may not announce virtual IPs: it is drained; "
+            + "node b announces 192.0.2.1: node a is no longer eligible: it is drained", Sync("b", "192.0.2.1", a: "it is drained"));
+        Assert.Equal("node b may not announce virtual IPs: no longer a member; no node announces 192.0.2.1: no node may announce virtual IPs",
             Sync("", "192.0.2.1", a: "it is drained"));
     }
 
@@ -67,12 +67,12 @@ public sealed class AddressPlacesTests
     {
         Sync("a b c", "192.0.2.1@b");
         Assert.Equal(new NodeName("b"), _state.Places[IpAddress.Parse("192.0.2.1")].Node);
-        Assert.Equal("node c answers for 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@c"));
-        Assert.Equal("node c answers for 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@a,c"));
-        Assert.Equal("no node answers for 192.0.2.1: its Service takes connections only at nodes with endpoints of its own, and there is none",
+        Assert.Equal("node c announces 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@c"));
+        Assert.Equal("node c announces 192.0.2.1: node b has no endpoint of its Service any more", Sync("a b c", "192.0.2.1@a,c"));
+        Assert.Equal("no node announces 192.0.2.1: its Service has externalTrafficPolicy Local, and no eligible node has an endpoint",
             Sync("a b c", "192.0.2.1@"));
         Assert.Equal("", Sync("a b c", "192.0.2.1@"));
-        Assert.EndsWith(" answers for 192.0.2.1: a node may answer for it again", Sync("a b c", "192.0.2.1"), StringComparison.Ordinal);
+        Assert.EndsWith(" announces 192.0.2.1: a node may announce it again", Sync("a b c", "192.0.2.1"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -83,7 +83,7 @@ public sealed class AddressTakeoverTests
         Assert.Equal(("192.0.2.5", ""), (api.Shown("web"), api.Shown("lost")));
         Assert.Equal(
         [
-            "FabricAddressPending lost: no address pool is for it (there are lan); its annotation address-pool requests the pool former",
+            "FabricAddressPending lost: no address pool matches it (there are lan); its annotation address-pool requests the pool former",
             "FabricAddressPending web: the annotation metallb.io/loadBalancerIPs must be an address, or one of each family, not '192.0.2'",
         ], api.Events().Order(StringComparer.Ordinal));
     });

@@ -18,10 +18,10 @@ public sealed class ClusterAddressesTests
     {
         Pool("a", "192.0.2.1-192.0.2.2", "2001:db8::1");
         Pool("b", "198.51.100.7");
-        Assert.Equal("192.0.2.1 of address pool a was given to Service shop/web", Give("web", pools: ["a", "b"]));
-        Assert.Equal("2001:db8::1 of address pool a was given to Service shop/web", Give("web", isV6: true, pools: ["a", "b"]));
-        Assert.Equal("192.0.2.2 of address pool a was given to Service shop/api", Give("api", pools: ["a", "b"]));
-        Assert.Equal("198.51.100.7 of address pool b was given to Service shop/mail", Give("mail", pools: ["a", "b"]));
+        Assert.Equal("192.0.2.1 of address pool a was assigned to Service shop/web", Give("web", pools: ["a", "b"]));
+        Assert.Equal("2001:db8::1 of address pool a was assigned to Service shop/web", Give("web", isV6: true, pools: ["a", "b"]));
+        Assert.Equal("192.0.2.2 of address pool a was assigned to Service shop/api", Give("api", pools: ["a", "b"]));
+        Assert.Equal("198.51.100.7 of address pool b was assigned to Service shop/mail", Give("mail", pools: ["a", "b"]));
         Assert.Equal("pool-exhausted: all 3 IPv4 addresses for it are in use (a: 192.0.2.1-192.0.2.2, 2001:db8::1; b: 198.51.100.7)",
             Give("late", pools: ["a", "b"]));
         Assert.Equal("", Give("web", pools: ["b"]));
@@ -30,10 +30,10 @@ public sealed class ClusterAddressesTests
     [Fact]
     public void Without_a_pool_the_refusal_says_which_there_are()
     {
-        Assert.Equal("pool-exhausted: no address pool is for it (there is none)", Give("web", pools: []));
+        Assert.Equal("pool-exhausted: no address pool matches it (there is none)", Give("web", pools: []));
         Pool("a", "192.0.2.1");
-        Assert.Equal("pool-exhausted: no address pool is for it (there are a)", Give("web", pools: []));
-        Assert.Equal("pool-exhausted: no address pool for it has IPv6 addresses (a: 192.0.2.1)", Give("web", isV6: true, pools: ["a"]));
+        Assert.Equal("pool-exhausted: no address pool matches it (there are a)", Give("web", pools: []));
+        Assert.Equal("pool-exhausted: no matching address pool has IPv6 addresses (a: 192.0.2.1)", Give("web", isV6: true, pools: ["a"]));
     }
 
     [Fact]
@@ -42,14 +42,14 @@ public sealed class ClusterAddressesTests
         Pool("a", "192.0.2.1-192.0.2.3");
         Give("web");
         Give("api");
-        Assert.Equal("192.0.2.1 came back from Service shop/web: it is gone", Return("web", "192.0.2.1"));
+        Assert.Equal("192.0.2.1 was released by Service shop/web: it is gone", Return("web", "192.0.2.1"));
         Assert.Equal("", Return("web", "192.0.2.1"));
         Return("api", "192.0.2.2");
         Assert.StartsWith("192.0.2.3 ", Give("mail"), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.2 ", Give("api", uid: "another"), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("late"), StringComparison.Ordinal);
         Return("mail", "192.0.2.3");
-        Assert.Equal("192.0.2.3 can be given to anybody again", Do(new Command.EndRest(_state.Resting)));
+        Assert.Equal("192.0.2.3 left quarantine", Do(new Command.EndRest(_state.Resting)));
         Assert.StartsWith("192.0.2.3 ", Give("new"), StringComparison.Ordinal);
     }
 
@@ -71,9 +71,9 @@ public sealed class ClusterAddressesTests
         Pool("a", "192.0.2.1-192.0.2.9");
         Give("web");
         Assert.Equal("address-held: 192.0.2.1 is in use by Service shop/web", Give("api", wished: "192.0.2.1"));
-        Assert.Equal("address-outside: 198.51.100.7 is in no address pool for it (a: 192.0.2.1-192.0.2.9)", Give("api", wished: "198.51.100.7"));
-        Assert.Equal("192.0.2.1 came back from Service shop/web: Service shop/web asks for 192.0.2.7 instead; "
-            + "192.0.2.7 of address pool a was given to Service shop/web", Give("web", wished: "192.0.2.7"));
+        Assert.Equal("address-outside: 198.51.100.7 is in no matching address pool (a: 192.0.2.1-192.0.2.9)", Give("api", wished: "198.51.100.7"));
+        Assert.Equal("192.0.2.1 was released by Service shop/web: Service shop/web asks for 192.0.2.7 instead; "
+            + "192.0.2.7 of address pool a was assigned to Service shop/web", Give("web", wished: "192.0.2.7"));
         Assert.Equal("", Give("web", wished: "192.0.2.7"));
         Assert.StartsWith("address-held", Give("api", wished: "192.0.2.7"), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("api", wished: "192.0.2.1"), StringComparison.Ordinal);
@@ -84,12 +84,12 @@ public sealed class ClusterAddressesTests
     {
         Pool("a", "192.0.2.1-192.0.2.9");
         var (tcp, udp) = (new AddressSharing("dns", ["TCP/53"]), new AddressSharing("dns", ["UDP/53"]));
-        Assert.EndsWith("given to Service shop/tcp, shared by 'dns' with TCP/53", Give("tcp", sharing: tcp), StringComparison.Ordinal);
+        Assert.EndsWith("assigned to Service shop/tcp, shared by 'dns' with TCP/53", Give("tcp", sharing: tcp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("udp", sharing: udp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.2 ", Give("other", sharing: udp with { Key = "other" }), StringComparison.Ordinal);
         Assert.StartsWith("address-held: 192.0.2.1 is in use by Service shop/tcp, Service shop/udp, which does not share it by the same key",
             Give("third", wished: "192.0.2.1", sharing: tcp), StringComparison.Ordinal);
-        Assert.Equal("192.0.2.1 came back from Service shop/udp: Service shop/tcp has it too, and they can't share it any more", Give("udp", sharing: tcp));
+        Assert.Equal("192.0.2.1 was released by Service shop/udp: Service shop/tcp has it too, and they can't share it any more", Give("udp", sharing: tcp));
         Assert.Empty(_state.Resting);
         Assert.StartsWith("192.0.2.3 ", Give("udp", sharing: tcp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("tcp"), StringComparison.Ordinal);
@@ -104,7 +104,7 @@ public sealed class ClusterAddressesTests
         Assert.Equal("address pool a has 198.51.100.7", Pool("a", "198.51.100.7"));
         Assert.Equal("", Pool("a", "198.51.100.7"));
         Assert.Equal("", Give("web"));
-        Assert.Equal("address pool a gives no more addresses: gone", Do(new Command.RemovePool("a", "gone")));
+        Assert.Equal("address pool a assigns no more addresses: gone", Do(new Command.RemovePool("a", "gone")));
         Assert.Equal("", Do(new Command.RemovePool("a", "gone")));
         Assert.Equal("", Give("web"));
         Assert.Single(_state.Held);

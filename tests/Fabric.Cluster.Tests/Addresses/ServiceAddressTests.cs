@@ -14,7 +14,7 @@ public sealed class ServiceAddressTests
         api.Pool("public", "192.0.2.0/29, '2001:db8::10 - 2001:db8::1f'");
         api.Service("web", clusterIps: "'fd00::7', 10.96.0.7");
         await world.Until(() => api.Shown("web") == "2001:db8::10,192.0.2.1");
-        Assert.Equal("2 used 20 free True Serves: it gives addresses", api.Says("public"));
+        Assert.Equal("2 used 20 free True Serves: it assigns addresses", api.Says("public"));
         var events = await world.EventsAsync(ClusterAddresses.Id("test"));
         Assert.Equal(["address-pool-set/1 AddressPool public", "address-given/1 Service default/web", "address-given/1 Service default/web"],
             events.Select(e => $"{e.Manifest} {e.ObjectRef}"));
@@ -112,10 +112,10 @@ public sealed class ServiceAddressTests
     [InlineData("192.0.2.1-2001:db8::1", "Invalid: spec.addresses[0] must have two addresses of one family, not '192.0.2.1-2001:db8::1'")]
     [InlineData("192.0.2.7/24", "Invalid: spec.addresses[0] must be ADDRESS/PREFIX with the host bits zero, FIRST-LAST or an address, not '192.0.2.7/24'")]
     [InlineData("192.0.2.1-192.0.2.9', '192.0.2.8/30", "Invalid: spec.addresses[1] '192.0.2.8/30' overlaps '192.0.2.1-192.0.2.9': write each address once")]
-    [InlineData("127.0.0.0/24", "Invalid: spec.addresses[0] '127.0.0.0/24' has loopback addresses, which no client reaches: take them out")]
-    [InlineData("10.244.7.0/24", "Overlaps: 10.244.7.1-10.244.7.254 overlaps 10.244.0.0/16, a cluster CIDR: take that out")]
-    [InlineData("192.0.0.0/24", "Overlaps: 192.0.0.1-192.0.0.254 overlaps 192.0.0.1, node node-0000's address: take that out")]
-    [InlineData("198.51.100.0/25", "Overlaps: 198.51.100.1-198.51.100.126 overlaps the older address pool older: take that out of one of them")]
+    [InlineData("127.0.0.0/24", "Invalid: spec.addresses[0] '127.0.0.0/24' has loopback addresses, which are not routable: remove them")]
+    [InlineData("10.244.7.0/24", "Overlaps: 10.244.7.1-10.244.7.254 overlaps 10.244.0.0/16, a cluster CIDR: remove it from the pool")]
+    [InlineData("192.0.0.0/24", "Overlaps: 192.0.0.1-192.0.0.254 overlaps 192.0.0.1, node node-0000's address: remove it from the pool")]
+    [InlineData("198.51.100.0/25", "Overlaps: 198.51.100.1-198.51.100.126 overlaps the older address pool older: remove the overlap from one of them")]
     public void A_pool_that_cannot_serve_says_why(string addresses, string reason) => Play(async (world, api) =>
     {
         api.Pool("older", "198.51.100.0/24");

@@ -14,9 +14,9 @@ public sealed class EgressAddressTests
     {
         api.Pool("public", "192.0.2.0/29");
         api.Egress("billing", "namespaceSelector: {matchLabels: {team: a}}, podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [x, y]}]}");
-        await world.Until(() => api.SaysOfEgress("billing") == "192.0.2.1 at node-0000 True Serves: its pods leave the cluster under 192.0.2.1");
-        Assert.Equal("EgressAddress billing has number 1 and is for pods app notin (x,y) in namespaces team=a", await DescribeAsync(world));
-        Assert.Equal("1 used 5 free True Serves: it gives addresses", api.Says("public"));
+        await world.Until(() => api.SaysOfEgress("billing") == "192.0.2.1 at node-0000 True Serves: its pods' egress IP is 192.0.2.1");
+        Assert.Equal("EgressAddress billing has number 1 and selects pods app notin (x,y) in namespaces team=a", await DescribeAsync(world));
+        Assert.Equal("1 used 5 free True Serves: it assigns addresses", api.Says("public"));
         api.DeleteEgress("billing");
         await world.Until(() => api.Says("public").StartsWith("0 used", StringComparison.Ordinal));
         Assert.Equal("", await DescribeAsync(world));
@@ -30,7 +30,7 @@ public sealed class EgressAddressTests
     [InlineData("namespaceSelector: {}, addresses: [192.0.2.1, 192.0.2.2]", "Invalid: spec.addresses must have at most one IPv4 address, not 192.0.2.1 and 192.0.2.2")]
     [InlineData("namespaceSelector: {matchExpressions: [{key: a, operator: In}]}", "Invalid: spec.namespaceSelector must have values for a with the operator In")]
     [InlineData("namespaceSelector: {}, addresses: [198.51.100.1]",
-        "Pending: 198.51.100.1 is in no address pool for it (public: 192.0.2.1-192.0.2.6); its pods reach nobody outside of the cluster until it has one")]
+        "Pending: 198.51.100.1 is in no matching address pool (public: 192.0.2.1-192.0.2.6); its pods can't reach destinations outside the cluster until it has one")]
     public void An_object_that_cannot_serve_says_why_and_costs_no_other(string spec, string reason) => Play(async (world, api) =>
     {
         api.Pool("public", "192.0.2.0/29");
@@ -50,9 +50,9 @@ public sealed class EgressAddressTests
         api.Egress("a", "namespaceSelector: {matchLabels: {team: 'a b'}}");
         await world.Until(() => api.SaysOfEgress("a").Contains("False Invalid", StringComparison.Ordinal));
         await Task.Delay(While, world.Time);
-        Assert.Equal("192.0.2.1 at node-0000 False Invalid: spec.namespaceSelector has 'a b' for team, which is no label's value; until then it serves as before",
+        Assert.Equal("192.0.2.1 at node-0000 False Invalid: spec.namespaceSelector has 'a b' for team, which is not a valid label value; the previous spec stays in effect",
             api.SaysOfEgress("a"));
-        Assert.Equal("EgressAddress a has number 1 and is for pods in namespaces team=a", await DescribeAsync(world));
+        Assert.Equal("EgressAddress a has number 1 and selects pods in namespaces team=a", await DescribeAsync(world));
     }, hasSchema: false);
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class EgressAddressTests
         api.Egress("golden", "namespaceSelector: {}", ", labels: {tier: gold}");
         api.Service("web");
         await world.Until(() => api.Shown("web") == "192.0.2.1" && api.SaysOfEgress("golden").StartsWith("192.0.2.11 ", StringComparison.Ordinal));
-        Assert.StartsWith(" at  False Pending: no address pool is for it (there are gold, services)", api.SaysOfEgress("plain"), StringComparison.Ordinal);
+        Assert.StartsWith(" at  False Pending: no address pool matches it (there are gold, services)", api.SaysOfEgress("plain"), StringComparison.Ordinal);
         api.Pool("both", "192.0.2.21-192.0.2.22");
         await world.Until(() => api.SaysOfEgress("plain").StartsWith("192.0.2.21 ", StringComparison.Ordinal));
     });
@@ -77,7 +77,7 @@ public sealed class EgressAddressTests
         await world.Until(() => api.SaysOfEgress("a").StartsWith("192.0.2.1 at node-0000 True", StringComparison.Ordinal));
         await world.DrainAsync(new NodeName("node-0000"), isDrained: true);
         await world.Until(() => api.SaysOfEgress("a")
-            == "192.0.2.1 at  False NoNode: no node has 192.0.2.1 now, so its pods do not leave the cluster under that");
+            == "192.0.2.1 at  False NoNode: no node has 192.0.2.1 now, so its pods' egress traffic of that IP family is dropped");
         await world.DrainAsync(new NodeName("node-0000"), isDrained: false);
         await world.Until(() => api.SaysOfEgress("a").StartsWith("192.0.2.1 at node-0000 True", StringComparison.Ordinal));
     });

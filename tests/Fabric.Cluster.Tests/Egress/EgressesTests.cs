@@ -16,21 +16,21 @@ public sealed class EgressesTests
     [Fact]
     public void Each_object_gets_the_lowest_free_number_and_keeps_it_when_it_selects_others()
     {
-        Assert.Equal("EgressAddress billing has number 1 and is for pods in namespaces team=a", Set("billing", "pods in namespaces team=a"));
-        Assert.Equal("EgressAddress mail has number 2 and is for pods", Set("mail"));
+        Assert.Equal("EgressAddress billing has number 1 and selects pods in namespaces team=a", Set("billing", "pods in namespaces team=a"));
+        Assert.Equal("EgressAddress mail has number 2 and selects pods", Set("mail"));
         Assert.Equal("", Set("billing", "pods in namespaces team=a"));
-        Assert.Equal("EgressAddress billing has number 1 and is for pods app=web", Set("billing", "pods app=web"));
-        Assert.Equal("EgressAddress billing has number 3 and is for pods", Set("billing", uid: "another"));
+        Assert.Equal("EgressAddress billing has number 1 and selects pods app=web", Set("billing", "pods app=web"));
+        Assert.Equal("EgressAddress billing has number 3 and selects pods", Set("billing", uid: "another"));
     }
 
     [Fact]
     public void A_number_rests_before_another_object_gets_it()
     {
         Set("a");
-        Assert.Equal("EgressAddress a is for no pods any more: it was deleted", Do(new Command.Remove("a", "it was deleted")));
+        Assert.Equal("EgressAddress a no longer selects pods: it was deleted", Do(new Command.Remove("a", "it was deleted")));
         Assert.Equal("", Do(new Command.Remove("a", "it was deleted")));
         Assert.StartsWith("EgressAddress b has number 2", Set("b"), StringComparison.Ordinal);
-        Assert.Equal("egress numbers 1 can be given again", Do(new Command.EndRest(_state.Resting)));
+        Assert.Equal("egress numbers 1 left quarantine", Do(new Command.EndRest(_state.Resting)));
         Assert.StartsWith("EgressAddress c has number 1", Set("c"), StringComparison.Ordinal);
     }
 
@@ -38,7 +38,7 @@ public sealed class EgressesTests
     public void A_number_whose_key_is_a_networks_VNI_is_not_given()
     {
         Assert.StartsWith("EgressAddress a has number 2", Set("a", taken: [new EgressNumber(1).Key]), StringComparison.Ordinal);
-        Assert.Equal("vni-in-use: a network has VNI 16760834, which pods' packets to egress addresses need: give that network one below 16760832",
+        Assert.Equal("vni-in-use: a network has VNI 16760834, which is reserved for egress IPs: give that network one below 16760832",
             Set("a", taken: [new EgressNumber(2).Key]));
         Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [Vni.OfEgressAnswers]), StringComparison.Ordinal);
     }

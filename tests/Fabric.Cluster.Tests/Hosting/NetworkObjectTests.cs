@@ -55,12 +55,12 @@ public sealed class NetworkObjectTests
         await world.Until(() => world.Report(Blue) is { IsReady: true });
         world.Objects.Put(Blue, Wish("10.8.0.0/24"));
         await world.Until(() => world.Report(Blue) is { IsReady: false });
-        Assert.StartsWith("False SpecImmutable 2: network blue stays as it was made, with VNI 4096 and 10.9.0.0/24 (gateway 10.9.0.1",
+        Assert.StartsWith("False SpecImmutable 2: network blue stays as it was created, with VNI 4096 and 10.9.0.0/24 (gateway 10.9.0.1",
             world.Say(Blue), StringComparison.Ordinal);
         Assert.Equal((new Vni(4096), "10.9.0.0/24"), (world.Report(Blue)!.Vni!.Value, world.Report(Blue)!.Subnets.Single().ToString()));
         world.Objects.Put(Blue, Wish("10.9.0.0/24"));
         await world.Until(() => world.Report(Blue) is { IsReady: true, Generation: 3 });
-        world.Objects.Put(Blue, new NetworkWish(null, [], "spec.subnets[0].cidr: '10.9' is no CIDR"));
+        world.Objects.Put(Blue, new NetworkWish(null, [], "spec.subnets[0].cidr: '10.9' is not a CIDR"));
         await world.Until(() => world.Report(Blue) is { IsReady: false, Generation: 4 });
         Assert.Equal("SpecImmutable", world.Report(Blue)!.Reason);
         Assert.Single(await world.EventsAsync());

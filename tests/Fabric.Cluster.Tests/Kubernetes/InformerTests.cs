@@ -48,7 +48,7 @@ public sealed class InformerTests
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var running = informer.RunAsync(stop.Token);
 
-        Assert.Contains("can't be followed", await reports.Reader.ReadAsync(stop.Token), StringComparison.Ordinal);
+        Assert.Contains("can't be watched", await reports.Reader.ReadAsync(stop.Token), StringComparison.Ordinal);
         Assert.EndsWith("the Kubernetes API answers again", await reports.Reader.ReadAsync(stop.Token), StringComparison.Ordinal);
         Assert.Null(informer.Fault);
         await stop.CancelAsync();

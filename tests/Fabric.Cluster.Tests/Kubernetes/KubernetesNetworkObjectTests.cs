@@ -65,7 +65,7 @@ public sealed class KubernetesNetworkObjectTests
         await world.Until(() => api.Ready() == "True");
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
         Assert.Equal(["PATCH networks.fabric.cni.dev/blue", "PUT networks.fabric.cni.dev/blue/status"], api.Writes);
-        Assert.Contains("network blue can't be told what became of it", Assert.Single(world.Troubles), StringComparison.Ordinal);
+        Assert.Contains("the status of network blue can't be written", Assert.Single(world.Troubles), StringComparison.Ordinal);
     });
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class KubernetesNetworkObjectTests
     public void Without_the_kind_it_says_so_once_and_begins_when_the_kind_is_there() => Play(async (world, api) =>
     {
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
-        Assert.Contains("networks.fabric.cni.dev can't be followed", Assert.Single(world.Troubles), StringComparison.Ordinal);
+        Assert.Contains("networks.fabric.cni.dev can't be watched", Assert.Single(world.Troubles), StringComparison.Ordinal);
         api.Install(ApiWorld.Definition);
         api.Put("""{"subnets": [{"cidr": "10.9.0.0/24"}]}""");
         await world.Until(() => api.Ready() == "True");
@@ -176,7 +176,7 @@ public sealed class KubernetesNetworkObjectTests
         api.Put("""{"subnets": [{"cidr": "10.9.0.0/24"}]}""");
         api.Put("""{"subnets": [{"cidr": "10.9.0.0/24"}]}""", "red");
         await world.Until(() => world.Troubles.Count == 1);
-        Assert.Contains("network blue can't be told what became of it: PATCH networks.fabric.cni.dev/blue: a policy says no",
+        Assert.Contains("the status of network blue can't be written: PATCH networks.fabric.cni.dev/blue: a policy says no",
             world.Troubles.Single(), StringComparison.Ordinal);
         var declined = api.Attempts;
         world.Start(2);

@@ -70,7 +70,7 @@ public sealed class NodeNetworkMarkerTests
         world.IsForbidden = true;
         world.Say(MemberState.Unreachable, "its lease has not been renewed in time");
         await Task.Delay(TimeSpan.FromMinutes(5), world.Time);
-        Assert.Contains("NodeNetworks can't say that agents are away", Assert.Single(world.Troubles), StringComparison.Ordinal);
+        Assert.Contains("the NodeNetworks of unreachable agents can't be updated", Assert.Single(world.Troubles), StringComparison.Ordinal);
         world.IsForbidden = false;
         await world.Until(() => world.Ready.Status == "Unknown");
     });

@@ -56,7 +56,7 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
         Assert.Equal(["real-blue", "4096", "[\"10.9.0.0/24\",\"fd09::/64\"]", "True"],
             table[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[..4]);
         var refused = Assert.Throws<LabException>(() => Apply("10.7.0.0/24"));
-        Assert.Contains("never changed", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("is immutable", refused.Message, StringComparison.Ordinal);
         Kubectl("label", "networks.fabric.cni.dev", Name.Value, "team=a");
         Kubectl("delete", "networks.fabric.cni.dev", Name.Value, "--wait=false");
         seen = await Until(s => s is { IsDeleted: true, IsKept: true });

@@ -64,8 +64,8 @@ public sealed class VirtualNetworksTests
     [Theory]
     [InlineData("10.9.0.0/24", 23, "10.9.0.1", "the block prefix length in 10.9.0.0/24 must be 24 to 30, not 23")]
     [InlineData("10.9.0.0/24", 31, "10.9.0.1", "the block prefix length in 10.9.0.0/24 must be 24 to 30, not 31")]
-    [InlineData("10.9.0.0/24", 26, "10.8.0.1", "the gateway 10.8.0.1 is no address for a host in 10.9.0.0/24")]
-    [InlineData("10.9.0.0/24", 26, "10.9.0.0", "the gateway 10.9.0.0 is no address for a host in 10.9.0.0/24")]
+    [InlineData("10.9.0.0/24", 26, "10.8.0.1", "the gateway 10.8.0.1 is not a host address in 10.9.0.0/24")]
+    [InlineData("10.9.0.0/24", 26, "10.9.0.0", "the gateway 10.9.0.0 is not a host address in 10.9.0.0/24")]
     [InlineData("224.9.0.0/24", 26, "224.9.0.1", "224.9.0.0/24 overlaps 224.0.0.0/3")]
     public void A_subnet_that_cannot_work_is_refused(string cidr, int blocks, string gateway, string reason) =>
         Assert.StartsWith($"network-invalid: network blue: {reason}", Create("blue", 0,
@@ -77,7 +77,7 @@ public sealed class VirtualNetworksTests
         Assert.StartsWith("network-invalid: network blue: it needs a subnet", Create("blue", 0, []), StringComparison.Ordinal);
         Assert.StartsWith("network-invalid: network blue: it can have one subnet of a family",
             Create("blue", 0, Subnet("10.8.0.0/24", 26), Subnet("10.9.0.0/24", 26)), StringComparison.Ordinal);
-        Assert.StartsWith("network-invalid: network blue: what is excluded must be in 10.9.0.0/24, not 10.8.0.0/32",
+        Assert.StartsWith("network-invalid: network blue: excluded addresses must be in 10.9.0.0/24, not 10.8.0.0/32",
             Create("blue", 0, Subnet("10.9.0.0/24", 26, "10.8.0.0/32")), StringComparison.Ordinal);
     }
 
@@ -100,7 +100,7 @@ public sealed class VirtualNetworksTests
         Take("b");
         Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 2 of 2 blocks at nodes a, b", Take("c"));
         Return("b");
-        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 1 of 2 blocks at node a, 1 came back and still rest",
+        Assert.Equal("blocks-exhausted: network blue: no free /26 in 10.9.0.0/25: 1 of 2 blocks at node a, 1 are quarantined",
             Take("c"));
     }
 
@@ -109,13 +109,13 @@ public sealed class VirtualNetworksTests
     {
         Create("blue");
         Take("a");
-        Assert.StartsWith("10.9.0.0/26 of network blue came back from node a", Return("a"), StringComparison.Ordinal);
+        Assert.StartsWith("10.9.0.0/26 of network blue released by node a", Return("a"), StringComparison.Ordinal);
         Assert.Equal("", Return("a"));
         Assert.Equal("node b took 10.9.0.64/26 of network blue", Take("b"));
         Assert.Equal("node a took 10.9.0.0/26 of network blue", Take("a"));
         Return("a");
         var rested = new Command.EndRest(_state.Resting().ToImmutableSortedDictionary());
-        Assert.Equal("10.9.0.0/26 of network blue can be taken by any node again", Do(rested));
+        Assert.Equal("10.9.0.0/26 of network blue left quarantine", Do(rested));
         Assert.Equal("", Do(rested));
         Assert.Equal("node c took 10.9.0.0/26 of network blue", Take("c"));
     }
@@ -165,7 +165,7 @@ public sealed class VirtualNetworksTests
         Create("blue");
         Claim("a", "10.9.0.200");
         Assert.Equal("", Release("b", "10.9.0.200"));
-        Assert.StartsWith("10.9.0.200 of network blue came back", Release("a", "10.9.0.200"), StringComparison.Ordinal);
+        Assert.StartsWith("10.9.0.200 of network blue released", Release("a", "10.9.0.200"), StringComparison.Ordinal);
         Assert.Equal("", Release("a", "10.9.0.200"));
     }
 
@@ -175,7 +175,7 @@ public sealed class VirtualNetworksTests
         Create("blue");
         Take("a");
         Return("a");
-        Assert.StartsWith("address-held: it is of 10.9.0.0/26, which came back from another node and still rests",
+        Assert.StartsWith("address-held: it is in 10.9.0.0/26, which another node released and is still quarantined",
             Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Assert.StartsWith("node a claimed 10.9.0.9", Claim("a", "10.9.0.9"), StringComparison.Ordinal);
         Release("a", "10.9.0.9");
@@ -191,7 +191,7 @@ public sealed class VirtualNetworksTests
         Release("a", "10.9.0.9");
         Claim("b", "10.9.0.9");
         Do(new Command.FreeNodes([Node("b")], "removed"));
-        Assert.StartsWith("address-held: it is of 10.9.0.9/32, which came back", Claim("a", "10.9.0.9"), StringComparison.Ordinal);
+        Assert.StartsWith("address-held: it is in 10.9.0.9/32, which another node released", Claim("a", "10.9.0.9"), StringComparison.Ordinal);
         Assert.Equal("node a took 10.9.0.64/26 of network blue", Take("a"));
         Assert.StartsWith("node b claimed 10.9.0.9", Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Do(new Command.FreeNodes([Node("b")], "removed"));

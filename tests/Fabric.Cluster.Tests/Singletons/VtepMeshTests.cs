@@ -75,7 +75,7 @@ public sealed class VtepMeshTests
     public void Of_two_that_exchange_what_they_have_one_leaves_first()
     {
         Sync(1, Member("a", 1, "10.0.1.0/24"), Member("b", 2, "10.0.2.0/24"));
-        Assert.Equal(["-b: what it had goes to another node; it joins again", "+a", "+b"],
+        Assert.Equal(["-b: its VTEP address or pod CIDR goes to another node; it joins again", "+a", "+b"],
             Sync(2, Member("a", 1, "10.0.2.0/24"), Member("b", 2, "10.0.1.0/24")));
     }
 

@@ -51,7 +51,7 @@ public abstract class EgressAgentTests(OutsideServerLab lab)
             Assert.Equal($"far {near.Address}", await LabTraffic.AskAsync(near.Namespace, far.Address, OutsideServerLab.Port));
         Assert.True(near.Pings(lab.Second.Lab.Address.ToString()));
 
-        Assert.Contains($"where it leaves the cluster under {Address4} of EgressAddress billing", await TraceAsync(near), StringComparison.Ordinal);
+        Assert.Contains($"where it leaves the cluster with the source address {Address4} of EgressAddress billing", await TraceAsync(near), StringComparison.Ordinal);
 
         // Agents come and go, and another node takes over.
         foreach (var node in lab.Nodes)

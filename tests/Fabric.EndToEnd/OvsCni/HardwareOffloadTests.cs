@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Virtual functions of network cards as pods' interfaces, as ovs-cni's users have them with <c>deviceID</c> (docs/compatibility.md).</summary>
+/// <summary>Virtual functions of NICs as pods' interfaces, with ovs-cni's <c>deviceID</c> (docs/reference/compatibility.md).</summary>
 public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<HardwareLab>
 {
     [SkippableFact]
@@ -154,7 +154,7 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
         lab.Card.AddDevice("0000:04:00.0");
         await RefusedAsync("eth0", 7, "deviceID = \"eth0\" is invalid: it must be a virtual function's PCI address");
         await RefusedAsync("0000:05:00.0", 7, "a device of this node");
-        await RefusedAsync("0000:04:00.0", 7, "this device is none");
+        await RefusedAsync("0000:04:00.0", 7, "this device is not one");
         await RefusedAsync(SwitchdevCard.FunctionAddress(hidden), 7, "shows none for its function");
         var taken = lab.NewFunction();
         using var pod = await lab.AddPodAsync($"\"bridge\": \"br1\", \"deviceID\": \"{SwitchdevCard.FunctionAddress(taken)}\"");

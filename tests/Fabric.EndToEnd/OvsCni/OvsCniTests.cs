@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Configurations of ovs-cni, as its users have them (docs/compatibility.md).</summary>
+/// <summary>Configurations of ovs-cni, as its users have them (docs/reference/compatibility.md).</summary>
 public sealed class OvsCniTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
 {
     [SkippableFact]

@@ -49,7 +49,7 @@ public sealed class UserBridgeRepairTests(UserBridgeLab lab) : IClassFixture<Use
             lab.First.Ovs.Vsctl("del-port", port);
 
         await lab.First.WaitForEventAsync<PortEvent.DetachRequested>(
-            e => e.Reason.Contains("deleted its port", StringComparison.Ordinal), $"{port} is forgotten");
+            e => e.Reason.Contains("its port was deleted", StringComparison.Ordinal), $"{port} is forgotten");
         await LabWait.UntilAsync(async () => !(await lab.First.StateAsync()).Ports.Keys.Any(a => a.Container.Value == pod.Pod.ContainerId), "it is detached");
         Assert.Equal("", lab.BridgeOf(port));
         (await pod.DelAsync()).MustSucceed();

@@ -16,9 +16,9 @@ public sealed class EgressHistoryTests
         await a.AttachAsync("default/cache");
         foreach (var node in new[] { a, b })
             await node.ChangeEgressAsync(b.Name, "default/web");
-        Assert.Equal("handed to the host of node-b, where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
+        Assert.Equal("handed to the host of node-b, where it leaves the cluster with the source address 192.0.2.77 of EgressAddress billing, and answered",
             await OutAsync("default/web", a, b));
-        Assert.Equal("sent by node-a to node-b (172.30.0.2), where it leaves the cluster under 192.0.2.77 of EgressAddress billing, and answered",
+        Assert.Equal("sent by node-a to node-b (172.30.0.2), where it leaves the cluster with the source address 192.0.2.77 of EgressAddress billing, and answered",
             await OutAsync("default/web", a));
         Assert.Equal("handed to the host of node-a, and answered", await OutAsync("default/cache", a, b));
 

@@ -95,7 +95,7 @@ public sealed class PolicyJudgeTests
         var ruling = judge.Judge(state.Pods["default/client"], PolicyDirection.Egress, connection);
 
         Assert.Equal((outcome, connection), (ruling.Outcome, ruling.Service));
-        Assert.EndsWith($"; the Service at 10.96.0.10 port 5000 leads to {ruling.Connection.Target} port {ruling.Connection.Port}", ruling.Reason, StringComparison.Ordinal);
+        Assert.EndsWith($"; the Service at 10.96.0.10 port 5000 forwards to {ruling.Connection.Target} port {ruling.Connection.Port}", ruling.Reason, StringComparison.Ordinal);
         Assert.Null(judge.Judge(state.Pods["default/client"], PolicyDirection.Egress, connection with { Port = 5001 }).Service);
     }
 

@@ -89,7 +89,7 @@ public sealed class ExchangeTests : IAsyncLifetime
         var refused = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, false, full, _a);
         var known = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, true, full, _a);
 
-        Assert.StartsWith("dropped on node-a: the connection tracker is full", refused.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("dropped on node-a: the conntrack table is full", refused.ToString(), StringComparison.Ordinal);
         Assert.True(known.IsAnswered, known.ToString());
     }
 

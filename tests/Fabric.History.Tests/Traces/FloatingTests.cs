@@ -45,7 +45,7 @@ public sealed class FloatingTests : IAsyncLifetime
 
         var exchange = await AskAsync(_a, _b);
 
-        Assert.Equal("node node-a answers for 198.51.100.65: it is new", $"{exchange.Floating}");
+        Assert.Equal("node node-a announces 198.51.100.65: it is new", $"{exchange.Floating}");
         Assert.Equal("delivered to pod default/web on node-a, and answered", $"{exchange}");
         Assert.Equal([_a.Name, _b.Name], exchange.Endpoints[1].Packet!.Hops.Select(h => h.Node.Name));
         Assert.Equal("delivered to pod default/db on node-b, and answered", $"{exchange.Endpoints[1]}");
@@ -54,19 +54,19 @@ public sealed class FloatingTests : IAsyncLifetime
     [Fact]
     public async Task An_address_that_nobody_answers_for_has_a_reason_and_a_history()
     {
-        await PlaceAsync(null, "no node may answer for addresses");
+        await PlaceAsync(null, "no node may announce virtual IPs");
 
         var exchange = await AskAsync(_a, _b);
-        Assert.Equal("no node answers for 198.51.100.65: no node may answer for addresses", $"{exchange}");
+        Assert.Equal("no node announces 198.51.100.65: no node may announce virtual IPs", $"{exchange}");
 
         await using var history = await NodeHistory.OpenAsync(_a.Path, default);
         var past = await history.StateAsync((EventBound?)null, default);
         var finding = Assert.Single(await new AddressCauses(history).ExplainAsync(s_address, past, default));
-        Assert.Equal("198.51.100.65 is Service default/shop's, and no node answers for it: no node may answer for addresses", finding.Text);
+        Assert.Equal("198.51.100.65 is Service default/shop's, and no node announces it: no node may announce virtual IPs", finding.Text);
         Assert.Equal(
         [
-            "no node answers for 198.51.100.65: no node may answer for addresses",
-            "198.51.100.65 of address pool public was given to Service default/shop",
+            "no node announces 198.51.100.65: no node may announce virtual IPs",
+            "198.51.100.65 of address pool public was assigned to Service default/shop",
             "address pool public has 198.51.100.64-198.51.100.79",
         ], finding.Chain.Links.Select(l => l.Text));
         Assert.Null(finding.Chain.Missing);
@@ -76,7 +76,7 @@ public sealed class FloatingTests : IAsyncLifetime
     public async Task Without_the_answering_nodes_journal_the_way_ends_there()
     {
         await PlaceAsync(_b.Name, "it is new");
-        Assert.Equal("node node-b answers for 198.51.100.65: it is new; give that node's --journal too to follow it there", $"{await AskAsync(_a)}");
+        Assert.Equal("node node-b announces 198.51.100.65: it is new; give that node's --journal too to follow it there", $"{await AskAsync(_a)}");
         Assert.Equal("delivered to pod default/db on node-b, and answered", $"{(await AskAsync(_a, _b)).Endpoints[1]}");
     }
 
@@ -94,8 +94,8 @@ public sealed class FloatingTests : IAsyncLifetime
 
         Assert.True(story.First.IsAnswered, $"{story.First}");
         var flip = Assert.Single(story.Flips);
-        Assert.Equal("no node answers for 198.51.100.65: none of node-a (its Open vSwitch does not answer) can", $"{flip.After}");
-        Assert.Contains("no node answers", (await new Causes(flip.History).OfEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
+        Assert.Equal("no node announces 198.51.100.65: none of node-a (its Open vSwitch does not answer) can", $"{flip.After}");
+        Assert.Contains("no node announces", (await new Causes(flip.History).OfEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
     }
 
     private static PacketQuestion Question => new(new PacketEnd(null, IpAddress.Parse("203.0.113.9")), new PacketEnd(null, s_address), PacketProtocol.Tcp, 80, false);

@@ -13,7 +13,7 @@ public sealed class AddressWatchTests
     {
         world.Silent.Add("c");
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 0)).TotalSeconds, 2, 4);
-        Assert.StartsWith("node c answers for no addresses: its machine has not answered node b for ", world.Told[0], StringComparison.Ordinal);
+        Assert.StartsWith("node c announces no virtual IPs: its machine has not answered node b for ", world.Told[0], StringComparison.Ordinal);
     });
 
     [Fact]
@@ -21,7 +21,7 @@ public sealed class AddressWatchTests
     {
         world.Silent.Add("a");
         await world.UntilAsync(() => world.Told.Count > 0);
-        Assert.StartsWith("node a answers for no addresses", world.Told[0], StringComparison.Ordinal);
+        Assert.StartsWith("node a announces no virtual IPs", world.Told[0], StringComparison.Ordinal);
     });
 
     [Fact]
@@ -44,11 +44,11 @@ public sealed class AddressWatchTests
     {
         world.HasSwitch = false;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 0)).TotalSeconds, 1.5, 3);
-        Assert.Equal("node b answers for no addresses: its Open vSwitch does not answer", world.Told[0]);
+        Assert.Equal("node b announces no virtual IPs: its Open vSwitch does not answer", world.Told[0]);
         Assert.Equal("its Open vSwitch does not answer", world.Watch.Trouble);
         world.HasSwitch = true;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 1)).TotalSeconds, 10, 12);
-        Assert.Equal("node b can answer for addresses again", world.Told[1]);
+        Assert.Equal("node b can announce virtual IPs again", world.Told[1]);
         Assert.Null(world.Watch.Trouble);
     });
 
@@ -117,7 +117,7 @@ public sealed class AddressWatchTests
         Assert.Empty(world.Told);
         world.CanAsk = true;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 0)).TotalSeconds, 10, 12);
-        Assert.Equal("node b can answer for addresses again", world.Told[0]);
+        Assert.Equal("node b can announce virtual IPs again", world.Told[0]);
     });
 
     [Fact]

@@ -49,14 +49,14 @@ public sealed class VirtualIpSpeakerTests
         world.KernelFault = null;
         await world.PassAsync(2);
         Assert.Equal(IpAddress.Parse(Address), Assert.Single(world.Held));
-    }, new KernelException(RejectionCode.Kernel, "read floating addresses", "operation not permitted", isTransient: false));
+    }, new KernelException(RejectionCode.Kernel, "read virtual IPs", "operation not permitted", isTransient: false));
 
     [Fact]
     public void What_the_kernel_did_not_let_go_of_is_tried_again() => AddressWorld.Play("a b c", async world =>
     {
         world.Place(Address, AddressWorld.Self);
         await world.UntilAsync(() => !world.Held.IsEmpty);
-        world.KernelFault = new KernelException(RejectionCode.Kernel, "hold floating addresses", "the kernel is busy", isTransient: true);
+        world.KernelFault = new KernelException(RejectionCode.Kernel, "add virtual IPs", "the kernel is busy", isTransient: true);
         world.Place(Address, "a");
         await world.PassAsync(3);
         Assert.NotEmpty(world.Held);

@@ -174,7 +174,7 @@ public sealed class CniRequestTests
     [Theory]
     [InlineData("", "invalid environment: CNI_COMMAND is missing")]
     [InlineData("VERSION", "invalid environment: CNI_COMMAND VERSION is answered by the binary")]
-    [InlineData("FROB", "invalid environment: CNI_COMMAND 'FROB' is none of ADD, DEL, CHECK, GC, STATUS, VERSION")]
+    [InlineData("FROB", "invalid environment: CNI_COMMAND 'FROB' is not one of ADD, DEL, CHECK, GC, STATUS, VERSION")]
     public void A_command_that_is_not_the_agents_is_error_4(string command, string message) =>
         AssertError(Frame(command: command), 4, message);
 

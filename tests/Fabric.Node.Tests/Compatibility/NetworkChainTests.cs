@@ -73,7 +73,7 @@ public sealed class NetworkChainTests
     [InlineData("Routing", "app=s lb", "see 'app=s lb'")]
     [InlineData("Routing", "net=head,app=slb,dync-net1,app=ngfw", "must end with a network, as it begins with one, not with 'app=ngfw'")]
     [InlineData("Routing", "app=slb,dync-net9,app=ngfw", "names 'dync-net9', and there is no such network")]
-    [InlineData("Routing", "app=slb,dync-net1,app=other", "leads through 'app=other', and no running pod of namespace default has this label")]
+    [InlineData("Routing", "app=slb,dync-net1,app=other", "passes through 'app=other', and no running pod of namespace default has this label")]
     [InlineData("Routing", "app=slb,dync-net2,app=ngfw", "and pod default/slb has no interface on network dync-net2")]
     public void What_is_wrong_is_named_with_its_value(string type, string chain, string fault)
     {

@@ -43,7 +43,7 @@ public sealed class VSwitchSettingsTests
     [Theory]
     [InlineData("<UPDATE ME>", "", "", "clusterCIDR in ConfigMap kube-system/k-vswitch: '<UPDATE ME>' is not a CIDR")]
     [InlineData("", "10.96.0.0", "", "serviceCIDR in ConfigMap kube-system/k-vswitch: '10.96.0.0' is not a CIDR")]
-    [InlineData("", "", "stt", "overlayType in ConfigMap kube-system/k-vswitch: 'stt' is none of vxlan, geneve, gre")]
+    [InlineData("", "", "stt", "overlayType in ConfigMap kube-system/k-vswitch: 'stt' is not one of vxlan, geneve, gre")]
     public void A_wrong_value_names_the_place(string cluster, string service, string overlay, string message)
     {
         var (options, errors) = Check([Of("ConfigMap kube-system/k-vswitch", false, cluster, service, overlay)]);

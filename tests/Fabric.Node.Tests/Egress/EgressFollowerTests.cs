@@ -108,7 +108,7 @@ public sealed class EgressFollowerTests
         await node.SettleAsync();
         node.Put("billing", 1, "pods app=web", holder: null);
         await node.SettleAsync();
-        Assert.StartsWith("default/blue: EgressAddress billing selects this pod, whose network has no way out", Assert.Single(node.Told),
+        Assert.StartsWith("default/blue: EgressAddress billing selects this pod, whose network has no route out", Assert.Single(node.Told),
             StringComparison.Ordinal);
         Assert.Equal("", node.Pods);
     });

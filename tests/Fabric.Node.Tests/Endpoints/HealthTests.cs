@@ -18,11 +18,11 @@ public sealed class HealthTests
         using var client = new HttpClient { BaseAddress = new Uri(server.Address) };
 
         Assert.Equal((503, "recovering\n"), await ProbeAsync(client, "/startupz"));
-        Assert.Equal((200, "the event loop turns\n"), await ProbeAsync(client, "/healthz"));
+        Assert.Equal((200, "the event loop is running\n"), await ProbeAsync(client, "/healthz"));
         started = true;
         Assert.Equal((200, "started\n"), await ProbeAsync(client, "/startupz"));
         Assert.Equal((503, "51: Open vSwitch is not connected\n"), await ProbeAsync(client, "/readyz"));
-        Assert.Equal((200, "the event loop turns\n"), await ProbeAsync(client, "/healthz"));
+        Assert.Equal((200, "the event loop is running\n"), await ProbeAsync(client, "/healthz"));
         now = Readiness.Ready;
         Assert.Equal((200, "ready\n"), await ProbeAsync(client, "/readyz"));
         Assert.Equal(404, (await ProbeAsync(client, "/")).Status);

@@ -120,7 +120,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
         new AddressPlaceEvent.AddressesPlaced([new PlacedAddress(IpAddress.Parse("192.0.2.65"), new NodeName("node-a"))],
             "node node-b can't: its machine has not answered node node-a for 2.6 s", Start.AddSeconds(60)),
         new AddressPlaceEvent.AddressesPlaced([new PlacedAddress(IpAddress.Parse("192.0.2.67"), null, [])],
-            "its Service takes connections only at nodes with endpoints of its own, and there is none", Start.AddSeconds(2)),
+            "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint", Start.AddSeconds(2)),
     }.Aggregate(new AddressPlaces().Initial, new AddressPlaces().Evolve);
 
     private static AddressHolder Service(string ns, string name) => new("Service", ns, name, $"uid-{name}");

@@ -261,7 +261,7 @@ public sealed class CniInstallerTests : IDisposable
         var installer = Installer();
         File.WriteAllText(At("conf", "10-fabric.conflist"), half);
         Assert.Equal(TimeSpan.FromSeconds(10), await installer.StepAsync(isReady: true));
-        Assert.Contains("is no network configuration list", installer.Fault, StringComparison.Ordinal);
+        Assert.Contains("is not a network configuration list", installer.Fault, StringComparison.Ordinal);
         Assert.Equal(half, File.ReadAllText(At("conf", "10-fabric.conflist")));
         await installer.StepAsync(isReady: true);
         Assert.Equal((whole, null), (File.ReadAllText(At("conf", "10-fabric.conflist")), installer.Fault));

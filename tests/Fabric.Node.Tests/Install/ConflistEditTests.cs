@@ -45,7 +45,7 @@ public sealed class ConflistEditTests : IDisposable
     [InlineData("/run/x.sock", "/run/y.sock", "agentSocket was \"/run/y.sock\"")]
     [InlineData("\"mac\": true,", "", "capabilities was")]
     [InlineData("\"fabric-cni\"", "\"ptp\"", "the plugins were [ptp] and are [fabric-cni, ptp]")]
-    [InlineData("\"pods\",", "\"pods\",,", "it is no network configuration list")]
+    [InlineData("\"pods\",", "\"pods\",,", "it is not a network configuration list")]
     public async Task An_edit_that_is_undone_is_named_once_and_kept_in_a_copy(string from, string to, string named)
     {
         await StepAsync();

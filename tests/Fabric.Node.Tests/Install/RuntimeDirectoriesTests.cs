@@ -115,7 +115,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     public void A_file_that_is_no_TOML_is_named()
     {
         Write(Containerd, "version = = 2");
-        Assert.StartsWith($"{Containerd} is no TOML: ", Assert.Throws<IOException>(() => Found()).Message, StringComparison.Ordinal);
+        Assert.StartsWith($"{Containerd} is not valid TOML: ", Assert.Throws<IOException>(() => Found()).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -15,16 +15,16 @@ public sealed class AddressEventsTests
         world.Give("web", "192.0.2.1", "2001:db8::1");
         world.Place("node-b", "it is new", "192.0.2.1", "2001:db8::1");
         await world.PassAsync(30);
-        Assert.Equal(["Normal FabricAddressPlaced web: node node-b answers for 192.0.2.1, 2001:db8::1: it is new"], await world.EventsAsync());
+        Assert.Equal(["Normal FabricAddressPlaced web: node node-b announces 192.0.2.1, 2001:db8::1: it is new"], await world.EventsAsync());
 
         world.Place("node-a", "node node-b can't: its Open vSwitch does not answer", "192.0.2.1");
         await world.PassAsync(30);
-        Assert.Equal("Normal FabricAddressPlaced web: node node-a answers for 192.0.2.1: node node-b can't: its Open vSwitch does not answer",
+        Assert.Equal("Normal FabricAddressPlaced web: node node-a announces 192.0.2.1: node node-b can't: its Open vSwitch does not answer",
             (await world.EventsAsync()).Last());
 
-        world.Place(null, "no node may answer for addresses", "192.0.2.1", "2001:db8::1");
+        world.Place(null, "no node may announce virtual IPs", "192.0.2.1", "2001:db8::1");
         await world.PassAsync(30);
-        Assert.Equal("Warning FabricAddressUnanswered web: no node answers for 192.0.2.1, 2001:db8::1: no node may answer for addresses",
+        Assert.Equal("Warning FabricAddressUnanswered web: no node announces 192.0.2.1, 2001:db8::1: no node may announce virtual IPs",
             (await world.EventsAsync()).Last());
         Assert.Equal(3, (await world.EventsAsync()).Length);
     });
@@ -35,9 +35,9 @@ public sealed class AddressEventsTests
         world.Give("web", "192.0.2.1");
         world.Place(null, "there is no endpoint", "192.0.2.1");
         await world.PassAsync(3);
-        world.Place("node-a", "a node may answer for it again", "192.0.2.1");
+        world.Place("node-a", "a node may announce it again", "192.0.2.1");
         await world.PassAsync(30);
-        Assert.Equal(["Normal FabricAddressPlaced web: node node-a answers for 192.0.2.1: a node may answer for it again"], await world.EventsAsync());
+        Assert.Equal(["Normal FabricAddressPlaced web: node node-a announces 192.0.2.1: a node may announce it again"], await world.EventsAsync());
     });
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class PodEventsTests
         Assert.Equal(("FabricAttachFailed", "Warning", "node-a"), (told.Reason, told.Type, told.Source.Host));
         Assert.Equal(new InvolvedObject("v1", "Pod", "a-1", "default", "uid-1"), told.InvolvedObject);
         Assert.Equal("address 10.9.9.9 of network pods can't be assigned: it is held; choose another; "
-            + "kubectl fabric --node node-a events --correlation c0ffee tells more (node node-a)", told.Message);
+            + "kubectl fabric --node node-a events --correlation c0ffee shows the details (node node-a)", told.Message);
         Assert.True(time.Elapsed < TimeSpan.FromSeconds(1), $"{time.Elapsed}");
     });
 
@@ -93,7 +93,7 @@ public sealed class PodEventsTests
             lost = true;
             throw new KubernetesException($"{request}", ApiFault.Timeout, "no answer", isSurelyUndone: false);
         };
-        events.Answered(Call(101, "port fab0 could not be made"));
+        events.Answered(Call(101, "port fab0 could not be created"));
         while (!lost)
             await Task.Delay(TimeSpan.FromSeconds(1), time);
         await Task.Delay(TimeSpan.FromMinutes(2), time);
@@ -105,7 +105,7 @@ public sealed class PodEventsTests
     public void An_event_that_a_quota_declined_is_written_later() => Run(async (events, api, time) =>
     {
         api.DeclinedKind = "events";
-        events.Answered(Call(101, "port fab0 could not be made"));
+        events.Answered(Call(101, "port fab0 could not be created"));
         await OnlyAsync(api, time, e => e.Count == 1);
         Assert.Null(api.DeclinedKind);
     });

@@ -19,7 +19,7 @@ public sealed class PodsLeftBehindTests
         Assert.Empty(left.Names(attached));
         _pods = [Pod("web"), Pod("db"), Pod("proxy", hostNetwork: true), Pod("job", phase: "Succeeded"), Pod("new", ip: null), Pod("ending", isEnding: true)];
         Assert.Equal("default/db", Assert.Single(left.Names(attached)));
-        Assert.Contains("default/db; delete them", Assert.Single(_warnings), StringComparison.Ordinal);
+        Assert.Contains("default/db; recreate them", Assert.Single(_warnings), StringComparison.Ordinal);
         // The API server still shows it for a moment after it was detached.
         Assert.Equal("default/db", Assert.Single(left.Names([])));
         _pods = [Pod("web"), Pod("db", isEnding: true)];

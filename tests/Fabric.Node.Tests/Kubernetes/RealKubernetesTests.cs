@@ -34,7 +34,7 @@ public sealed class RealKubernetesTests
         var work = events.RunAsync(ending.Token);
         events.Answered(new PodCall(true, new PodRef("default", "a-1", "uid-1"), "c1", 109, "no such address", new CorrelationId("c0ffee")));
         await UntilAsync(server, ["get", "events", "-n", "default"],
-            "no such address; kubectl fabric --node node-a events --correlation c0ffee tells more (node node-a)");
+            "no such address; kubectl fabric --node node-a events --correlation c0ffee shows the details (node node-a)");
         // Another agent: what it counts is a patch of the object that is there.
         var later = new PodEvents(client, new NodeName("node-a"), TimeProvider.System, log, null);
         var laterWork = later.RunAsync(ending.Token);

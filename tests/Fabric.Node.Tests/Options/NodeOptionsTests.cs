@@ -82,7 +82,7 @@ public sealed class NodeOptionsTests
     [InlineData("underlay-address", "10.244.3.4", "--underlay-address: 10.244.3.4 lies in --cluster-cidr")]
     [InlineData("underlay-address", "host", "--underlay-address: 'host' is not an IP address")]
     [InlineData("underlay-address", "192.0.2.1,192.0.2.2", "--underlay-address: at most one IPv4 and one IPv6 address")]
-    [InlineData("overlay", "stt", "--overlay: 'stt' is none of vxlan, geneve, gre")]
+    [InlineData("overlay", "stt", "--overlay: 'stt' is not one of vxlan, geneve, gre")]
     [InlineData("overlay-port", "0", "--overlay-port: '0' is not a number from 1 to 65535")]
     [InlineData("vni", "16777216", "--vni: '16777216' is not a number from 1 to 16777215")]
     [InlineData("vni", "-1", "--vni: '-1' is not a number from 1 to 16777215")]
@@ -90,7 +90,7 @@ public sealed class NodeOptionsTests
     [InlineData("bridge", "a-name-that-is-too-long", "--bridge: ")]
     [InlineData("ovs-db", "tcp:127.0.0.1:6640", "--ovs-db: 'tcp:127.0.0.1:6640' must be unix: and an absolute path")]
     [InlineData("ovs-db", "unix:db.sock", "--ovs-db: 'unix:db.sock' must be unix: and an absolute path")]
-    [InlineData("datapath-type", "dpdk", "--datapath-type: 'dpdk' is none of system, netdev")]
+    [InlineData("datapath-type", "dpdk", "--datapath-type: 'dpdk' is not one of system, netdev")]
     [InlineData("cni-socket", "cni.sock", "--cni-socket: 'cni.sock' must be an absolute path")]
     [InlineData("metrics-address", "9090", "--metrics-address: '9090' is not ADDRESS:PORT or off")]
     [InlineData("health-address", "127.0.0.1:0", "--health-address: '127.0.0.1:0' is not ADDRESS:PORT or off")]
@@ -102,10 +102,10 @@ public sealed class NodeOptionsTests
     [InlineData("journal-size", "512", "--journal-size: '512' must be a number with KiB, MiB or GiB, like 512MiB")]
     [InlineData("audit-interval", "0s", "--audit-interval: '0s' is not a time from 1s to 3600s")]
     [InlineData("removal-after", "20s", "--removal-after: 20s is less than three times --lease-duration 10s")]
-    [InlineData("drift", "ignore", "--drift: 'ignore' is none of repair, report")]
-    [InlineData("bfd", "yes", "--bfd: 'yes' is none of on, off")]
-    [InlineData("log-level", "99", "--log-level: '99' is none of trace, debug, information, warning, error, critical")]
-    [InlineData("log-level", "none", "--log-level: 'none' is none of trace")]
+    [InlineData("drift", "ignore", "--drift: 'ignore' is not one of repair, report")]
+    [InlineData("bfd", "yes", "--bfd: 'yes' is not one of on, off")]
+    [InlineData("log-level", "99", "--log-level: '99' is not one of trace, debug, information, warning, error, critical")]
+    [InlineData("log-level", "none", "--log-level: 'none' is not one of trace")]
     public void A_wrong_value_is_named_with_what_would_be_right(string option, string value, string message) =>
         Assert.Contains(Errors((option, value)), e => e.StartsWith(message, StringComparison.Ordinal));
 

@@ -133,8 +133,8 @@ public sealed class BridgeMarkerTests
         await node.Api.MakeNodeAsync(MarkedNode.Name, (Ours + "br1", "1k"), ("example.com/br0", "1"));
         node.SetBridges("br1", "no name for a resource");
         await node.UntilAsync($"example.com/br1=20 {Ours}br1=1000");
-        Assert.Contains("Warning: bridge no name for a resource is no resource of this node: "
-            + "Kubernetes has no resources of such a name; rename it if pods need it", node.Api.Lines);
+        Assert.Contains("Warning: bridge no name for a resource is not published as a node resource: "
+            + "its name is not a valid resource name; rename it if pods need it", node.Api.Lines);
         await BridgeMarker.RemoveAllAsync(node.Api.Api, new Messages.NodeName(MarkedNode.Name), new BridgeResources(), default);
         await node.UntilAsync("example.com/br1=20");
     }, new BridgeResources("example.com", 20));

@@ -6,7 +6,7 @@ using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Node.Tests.OvsCni;
 
-/// <summary>Configurations of ovs-cni (docs/compatibility.md).</summary>
+/// <summary>Configurations of ovs-cni (docs/reference/compatibility.md).</summary>
 public sealed class OvsNetworkTests
 {
     private static readonly CorrelationId s_id = new("cni-1");

@@ -78,7 +78,7 @@ public sealed class DropLogTests
             drops.Take(Dropped("10.244.1.11", "10.96.0.1", 443, table: PipelineTable.EgressAdmin));
             await Task.Delay(TimeSpan.FromSeconds(1), time);
             Assert.Equal("dropped tcp/443 from pod default/web to 10.96.0.1, egress: denied by ClusterNetworkPolicy no-api, egress[0]; "
-                + "the Service at 10.96.0.1 port 443 leads to 172.18.0.2 port 6443", Assert.Single(lines));
+                + "the Service at 10.96.0.1 port 443 forwards to 172.18.0.2 port 6443", Assert.Single(lines));
         }, state);
     }
 

@@ -70,7 +70,7 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
     [Theory]
     [InlineData("node-a", "x", "'x' is not the number of an event: follow a link such as #1234")]
     [InlineData("node-a", "999999", "the journal of node-a has no event #999999")]
-    [InlineData("node-z", "1", "there is no journal of node 'node-z' here: open the page with that node's journal too")]
+    [InlineData("node-z", "1", "there is no journal of node 'node-z' here: start the web UI with that node's journal too")]
     public void An_address_without_an_event_says_what_is_wrong(string node, string number, string fault)
     {
         State.Set(("node", node), ("nr", number));

@@ -58,7 +58,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     [Theory]
     [InlineData("a: [", "policy.yaml, line 2, column 1: ")]
     [InlineData("kind: Service\nmetadata: {name: db}", "there is no policy in policy.yaml, only Service db: write a NetworkPolicy")]
-    [InlineData(Policy, "The file is in order. Only agents can say whom it would cut off")]
+    [InlineData(Policy, "The file is valid. A dry run needs agents")]
     public void A_file_that_cannot_be_judged_gets_the_commands_own_error(string text, string fault)
     {
         var page = Drop(text);

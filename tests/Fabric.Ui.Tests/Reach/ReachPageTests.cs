@@ -62,13 +62,13 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
 
         var page = Render<ReachPage>();
 
-        page.WaitForAssertion(() => Assert.Contains("when it came and went", Fact(page, "What to do").TextContent, StringComparison.Ordinal));
+        page.WaitForAssertion(() => Assert.Contains("when it existed", Fact(page, "What to do").TextContent, StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData("web", "tcp", "From 'web' is neither a pod, as in")]
-    [InlineData("default/web", "99", "'99' is no protocol")]
-    [InlineData("default/web", "<b>", "'<b>' is no protocol")]
+    [InlineData("default/web", "99", "'99' is not a supported protocol")]
+    [InlineData("default/web", "<b>", "'<b>' is not a supported protocol")]
     public void Words_that_make_no_packet_get_the_commands_own_error(string from, string protocol, string error)
     {
         State.Set((Asked.FromParameter, from), (Asked.ToParameter, "default/db"), (Asked.ProtocolParameter, protocol));

@@ -64,7 +64,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             (fault, next) = (e.Message, e.RetryAfter ?? _backoff.Next());
         }
         if (fault is not null && fault != _fault)
-            report($"address pools and Services can't be told what became of them: {fault}");
+            report($"the status of address pools and Services can't be written: {fault}");
         _fault = fault;
         return next;
 
@@ -121,7 +121,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            report($"what {claim.Holder} lacks could not be said on it: {e.Message}");
+            report($"the Event about the pending address of {claim.Holder} could not be written: {e.Message}");
         }
         _troubles[uid] = trouble with { IsSaid = true };
         return null;

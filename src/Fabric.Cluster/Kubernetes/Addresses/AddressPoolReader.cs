@@ -58,7 +58,7 @@ internal static class AddressPoolReader
             var path = string.Create(CultureInfo.InvariantCulture, $"spec.addresses[{index}]");
             var range = Range(path, text.Replace(" ", "", StringComparison.Ordinal));
             if (s_special.FirstOrDefault(s => range.Overlaps(s.Cidr)) is { What: { } what })
-                throw new FormatException($"{path} '{text}' has {what} addresses, which no client reaches: take them out");
+                throw new FormatException($"{path} '{text}' has {what} addresses, which are not routable: remove them");
             if (ranges.FindIndex(range.Overlaps) is >= 0 and var earlier)
                 throw new FormatException($"{path} '{text}' overlaps '{texts[earlier]}': write each address once");
             ranges.Add(range);

@@ -85,7 +85,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     }
 
     private static string Trouble(NetworkObject stored, KubernetesException e) =>
-        $"network {stored.Metadata.Name} can't be told what became of it: {e.Message}";
+        $"the status of network {stored.Metadata.Name} can't be written: {e.Message}";
 
     /// <summary>For how long the same write is not tried again; null if it may be tried now.</summary>
     private TimeSpan? RestOf(Declined before, NetworkObject stored, NetworkAnswer answer) =>

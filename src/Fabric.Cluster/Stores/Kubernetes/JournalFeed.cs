@@ -189,7 +189,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             case WatchEvent<JournalObject>.Deleted { Object: var journal }:
                 _newest.Remove(journal.Metadata.Name!);
                 foreach (var watch in _watches.Where(w => w.Name == journal.Metadata.Name))
-                    watch.Fail(new JournalException("watch", $"somebody has deleted the journal {watch.Name}", isTransient: true));
+                    watch.Fail(new JournalException("watch", $"the journal {watch.Name} was deleted", isTransient: true));
                 See(journal.Metadata.ResourceVersion);
                 break;
             case WatchEvent<JournalObject>.Bookmark { ResourceVersion: var version }:

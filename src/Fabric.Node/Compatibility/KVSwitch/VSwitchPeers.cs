@@ -78,9 +78,9 @@ public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFo
             return null;
         var overlay = options.Overlay.ToString().ToLowerInvariant();
         var fault = NodeName.Fault(name) is { } wrong ? wrong
-            : !Cidr.TryParse(spec.PodCIDR, CultureInfo.InvariantCulture, out var pods) ? $"spec.podCIDR '{spec.PodCIDR}' is no CIDR"
+            : !Cidr.TryParse(spec.PodCIDR, CultureInfo.InvariantCulture, out var pods) ? $"spec.podCIDR '{spec.PodCIDR}' is not a CIDR"
             : !options.ClusterCidrs.Any(c => c.Overlaps(pods)) ? $"spec.podCIDR {pods} is not in --cluster-cidr {string.Join(',', options.ClusterCidrs)}"
-            : !IpAddress.TryParse(spec.OverlayIP, CultureInfo.InvariantCulture, out _) ? $"spec.overlayIP '{spec.OverlayIP}' is no IP address"
+            : !IpAddress.TryParse(spec.OverlayIP, CultureInfo.InvariantCulture, out _) ? $"spec.overlayIP '{spec.OverlayIP}' is not an IP address"
             : (spec.OverlayType is { Length: > 0 } type ? type : "vxlan") != overlay
                 ? $"spec.overlayType is {spec.OverlayType}, and --overlay {overlay}: both must be the same"
             : null;

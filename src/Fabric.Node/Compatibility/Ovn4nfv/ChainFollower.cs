@@ -14,7 +14,7 @@ namespace Fabric.Node.Compatibility.Ovn4nfv;
 /// </remarks>
 public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
 {
-    /// <summary>Where a pod's further interfaces are noted (docs/compatibility.md).</summary>
+    /// <summary>Where a pod's further interfaces are noted (docs/reference/compatibility.md).</summary>
     private static readonly string[] s_notes = ["k8s.plugin.opnfv.org/ovnInterfaces", "ovnIfaceList"];
 
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _chains = Objects(api, "NetworkChaining", time);

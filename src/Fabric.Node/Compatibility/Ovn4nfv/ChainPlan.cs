@@ -35,13 +35,13 @@ public sealed record ChainPlan(
         ImmutableArray<ChainPod> hops =
         [
             .. chain.Hops.Select(h => podsOf(h) is [var pod, ..] ? pod
-                : throw new FormatException($"{Field} leads through '{h}', and no running pod of namespace {chain.Namespace} has this label")),
+                : throw new FormatException($"{Field} passes through '{h}', and no running pod of namespace {chain.Namespace} has this label")),
         ];
         for (var i = 0; i < hops.Length; i++)
         {
             if (networks[i].Concat(networks[i + 1]).FirstOrDefault(n => hops[i].On(n) is null) is { } missing)
             {
-                throw new FormatException($"{Field} leads through '{chain.Hops[i]}', and pod {hops[i]} has no interface on network {missing.Name}: "
+                throw new FormatException($"{Field} passes through '{chain.Hops[i]}', and pod {hops[i]} has no interface on network {missing.Name}: "
                     + "name it in the pod's annotation k8s.plugin.opnfv.org/nfn-network");
             }
         }

@@ -197,7 +197,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         {
             // The other chains don't wait for this.
             if (_fault != e.Message)
-                log.Warn($"{message}; the NetworkChaining {ObjectKey.Of(stored)} can't be told: {_fault = e.Message}");
+                log.Warn($"{message}; the status of NetworkChaining {ObjectKey.Of(stored)} can't be written: {_fault = e.Message}");
         }
     }
 }

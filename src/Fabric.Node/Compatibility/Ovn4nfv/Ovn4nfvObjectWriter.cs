@@ -33,7 +33,7 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         }
         catch (KubernetesException e)
         {
-            var trouble = $"{kind.Resource} {ObjectKey.Of(stored)} can't be told what became of it: {e.Message}";
+            var trouble = $"the status of {kind.Resource} {ObjectKey.Of(stored)} can't be written: {e.Message}";
             if (trouble != _trouble)
                 report(trouble);
             _trouble = trouble;

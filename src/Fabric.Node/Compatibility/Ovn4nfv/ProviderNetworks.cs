@@ -145,9 +145,9 @@ public sealed class ProviderNetworks : IAgentPart
     private string? MakeVlan(InterfaceName name, InterfaceName lower, ushort vlan, IpAddress own)
     {
         if (VlanInterfaces.Make(name, lower, vlan) is { } refusal)
-            return $"{lower} has the node's own address {own}, so these pods need the VLAN interface {name} on it, and the kernel makes none: {refusal}";
+            return $"{lower} has the node's own address {own}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {refusal}";
         _made.Add(name);
-        _log.Info($"VLAN interface {name} made on {lower}, which has the node's own address {own}");
+        _log.Info($"VLAN interface {name} created on {lower}, which has the node's own address {own}");
         return null;
     }
 
@@ -181,7 +181,7 @@ public sealed class ProviderNetworks : IAgentPart
         {
             // The other networks don't wait for this.
             if (_trouble != e.Message)
-                _log.Warn($"{message}; the ProviderNetwork {ObjectKey.Of(stored)} can't be told: {_trouble = e.Message}");
+                _log.Warn($"{message}; the Event on ProviderNetwork {ObjectKey.Of(stored)} can't be written: {_trouble = e.Message}");
         }
     }
 

@@ -69,7 +69,7 @@ public sealed class BridgeMarker(
         foreach (var name in names.Where(n => !BridgeCapacity.CanBeNamed(n)))
         {
             if (_unnameable.Add(name))
-                log.Warn($"bridge {name} is no resource of this node: Kubernetes has no resources of such a name; rename it if pods need it");
+                log.Warn($"bridge {name} is not published as a node resource: its name is not a valid resource name; rename it if pods need it");
         }
         // The watch may not have brought the last write yet.
         return resources.Difference(_written is { } last && ReferenceEquals(seen, last.Before) ? last.After : seen, names);

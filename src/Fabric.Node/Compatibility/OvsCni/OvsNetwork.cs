@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 
-/// <summary>What a configuration of type <c>ovs</c> asks for: a port on a bridge that is not Fabric's (docs/compatibility.md).</summary>
+/// <summary>What a configuration of type <c>ovs</c> asks for: a port on a bridge that is not Fabric's (docs/reference/compatibility.md).</summary>
 /// <param name="Bridge">Empty: the one that the uplink of <paramref name="DeviceId"/> is on.</param>
 /// <param name="Database">The endpoint of <c>socket_file</c>; empty: the agent's own Open vSwitch.</param>
 /// <param name="VlanMode">As in ovs-vswitchd.conf.db(5), table Port.</param>

@@ -30,7 +30,7 @@ internal sealed class OvsPlaces(NodeFold fold, IUserBridges bridges, IKernel ker
             if (name is null)
             {
                 return (null, CniErrors.InvalidConfiguration("bridge", null,
-                    $"the bridge for {ovs.DeviceId}, because none has its card's device {string.Join(" or ", function!.Uplinks)} as a port",
+                    $"the bridge for {ovs.DeviceId}, because none has its NIC's device {string.Join(" or ", function!.Uplinks)} as a port",
                     request.Correlation));
             }
             var own = settings().Bridge;
@@ -42,8 +42,8 @@ internal sealed class OvsPlaces(NodeFold fold, IUserBridges bridges, IKernel ker
             return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
                 name == own
                     ? "a bridge of your own: Fabric's flows alone forward on this one. A configuration of type fabric-cni attaches to it"
-                    : "a bridge that exists, because Fabric makes none for you: "
-                        + (others.Length > 0 ? $"Open vSwitch has {others}" : "Open vSwitch has none; ovs-vsctl add-br makes one"),
+                    : "a bridge that exists, because Fabric does not create it: "
+                        + (others.Length > 0 ? $"Open vSwitch has {others}" : "Open vSwitch has none; ovs-vsctl add-br creates one"),
                 request.Correlation));
         }
         catch (SwitchException e)

@@ -194,7 +194,7 @@ internal sealed class OvsPlugin(
             {
                 if (noted?.Function is null)
                     await kernel.DeleteForeignLinkAsync(device, cancellationToken);
-                log.Info($"{attachment}: port {name}, which ovs-cni had made, was removed");
+                log.Info($"{attachment}: port {name}, which ovs-cni had created, was removed");
             }
             if (noted?.Function is { NetDevice: not null } lent)
             {
@@ -206,7 +206,7 @@ internal sealed class OvsPlugin(
         {
             // Without a note nothing was attached there: an ADD that failed is followed by a DEL, which must succeed.
             if (noted is not null)
-                return CniErrors.TryAgainLater($"the port that ovs-cni made for {attachment} can't be removed: {e.Message}", request.Correlation);
+                return CniErrors.TryAgainLater($"the port that ovs-cni created for {attachment} can't be removed: {e.Message}", request.Correlation);
         }
         if (cache is not null)
             await cache.DeleteAsync(attachment);

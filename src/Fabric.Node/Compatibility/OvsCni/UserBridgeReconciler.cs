@@ -95,7 +95,7 @@ public sealed class UserBridgeReconciler : IAgentPart
             .Where(r => gone.Contains(r.HostInterface) && (!left.Contains(r.HostInterface.Value) || _madeAgain.Contains(r.Attachment))))
         {
             _host.Tell(Port.Id(request.Attachment),
-                new Port.Command.Detach(request.Attachment, "its device is gone, and somebody has deleted its port"), CorrelationId.None);
+                new Port.Command.Detach(request.Attachment, "its device is gone, and its port was deleted"), CorrelationId.None);
         }
     }
 

@@ -100,7 +100,7 @@ public sealed class UserPortPolicies : IAgentPart
         catch (KernelException e)
         {
             if (policies is not null && _unreachable.Add(request.Attachment))
-                _log.Warn($"what policies mean now for {request.Attachment} of pod {request.Pod} is not in force: {e.Message}");
+                _log.Warn($"the current policy rules for {request.Attachment} of pod {request.Pod} are not enforced: {e.Message}");
         }
     }
 
