@@ -95,7 +95,7 @@ bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach
 	@dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
 
 .PHONY: picture
-picture: ## Take the README's picture of the page anew, from the journals of a lab with real nodes
+picture: ## Update the README's screenshot of the web UI, from the journals of a lab with real nodes
 	@scripts/test.sh --all Fabric.Browser
 	@install -m 644 TestResults/pictures/page.png docs/page.png
 
@@ -133,6 +133,10 @@ down: ## Remove what a kept demo left
 clean: ## Delete everything that was built
 	@rm -rf out TestResults
 	@find src tests bench samples \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
+
+.PHONY: docs
+docs: ## Generate the tables of docs/reference from the options, commands, custom resources and metrics
+	@FABRIC_WRITE_REFERENCE=1 $(STEP) 'generating the reference' dotnet test tests/Fabric.Cli.Tests -c Release --filter FullyQualifiedName~ReferenceTests
 
 .PHONY: manifests
 manifests: ## Render k8s/fabric.yaml and one file for each other overlay (installs kubectl if there is none)

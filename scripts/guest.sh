@@ -128,7 +128,7 @@ ln -s /proc/self/fd /dev/fd
 ln -s fd/0 /dev/stdin; ln -s fd/1 /dev/stdout; ln -s fd/2 /dev/stderr
 /run/busybox ip link set lo up
 modprobe -a openvswitch tun ${GUEST_TAP:+virtio_net}
-# In the first 10 s after boot, Open vSwitch 3.1.0 counts no processors and creates no upcall handler (docs/datapaths.md).
+# In the first 10 s after boot, Open vSwitch 3.1.0 counts no processors and creates no upcall handler (docs/reference/datapaths.md).
 sleep "\$(awk '{ print (\$1 < 10 ? 10 - \$1 : 0) }' /proc/uptime)"
 port() { local name; name=\$(grep -lx "\$1" /sys/class/virtio-ports/*/name); name=\${name%/name}; echo "/dev/\${name##*/}"; }
 mkfifo /run/out /run/err

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>The CNI project's plugins behind Fabric in a list, as the table in docs/cni.md tells of them.</summary>
+/// <summary>The CNI project's plugins behind Fabric in a list, as the table in docs/reference/cni.md tells of them.</summary>
 public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
 {
     [SkippableFact]

@@ -120,7 +120,7 @@ public sealed class CniBoundaryTests(CniLab lab) : IClassFixture<CniLab>
         return socket;
     }
 
-    /// <summary>The header of a request whose payload has this length (docs/cni.md, The wire).</summary>
+    /// <summary>The header of a request whose payload has this length (docs/reference/cni.md).</summary>
     private static byte[] Header(int payloadLength)
     {
         var header = new byte[CniProtocol.HeaderLength];

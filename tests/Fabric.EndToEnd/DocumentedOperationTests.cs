@@ -6,6 +6,9 @@ namespace Fabric.EndToEnd;
 /// <summary>A cluster whose nodes can run kube-proxy in a pod.</summary>
 public sealed class KubeadmLab : KubeletLab
 {
+    /// <summary>The name in docs/install/upgrade.md. UpgradeTests covers two different releases.</summary>
+    internal const string NextImage = "registry.example/fabric:0.2.0";
+
     protected override string? Missing => base.Missing ?? LabKubeadm.Missing;
 
     protected override void StartProxy(ILabNode node)
@@ -16,10 +19,11 @@ public sealed class KubeadmLab : KubeletLab
     {
         base.Load(runtime);
         LabKubeadm.LoadKubeProxy(runtime);
+        runtime.Tag("docker.io/library/fabric:dev", NextImage);
     }
 }
 
-/// <summary>The commands of docs/install.md, word for word, with real kubelets and kubeadm's kube-proxy.</summary>
+/// <summary>The manual's commands to upgrade, replace kube-proxy and uninstall, word for word, with real kubelets and kubeadm's kube-proxy.</summary>
 [Collection(KubeletLab.Users)]
 [Trait("Tier", "all")]
 public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<KubeadmLab>
@@ -31,9 +35,9 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(3);
 
     [SkippableFact]
-    public Task A_cluster_switches_from_kube_proxy_rolls_back_switches_again_and_uninstalls() => lab.TestAsync(async () =>
+    public Task A_cluster_upgrades_switches_from_kube_proxy_rolls_back_switches_again_and_uninstalls() => lab.TestAsync(async () =>
     {
-        var guide = new InstallGuide(lab.Cluster);
+        var guide = new Manual(lab.Cluster);
         ApplyServices();
         LabKubeadm.InstallKubeProxy(lab.Cluster, KubeletLab.ClusterCidr);
         guide.Shell("kubectl apply --server-side -f k8s/fabric.yaml");
@@ -45,11 +49,18 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
         using (LabTraffic.Serve(pods[2].Network!, Port, "web"))
         {
             await MustServeAsync(pods[1], byKubeProxy: true);
-            guide.Run("Switch from kube-proxy");
+            foreach (var (heading, image) in new[] { ("Upgrade", KubeadmLab.NextImage), ("Roll back", "fabric:dev"), ("Upgrade", KubeadmLab.NextImage) })
+            {
+                guide.Run("install/upgrade.md", heading);
+                Assert.Equal(image, guide.Shell("kubectl get -n fabric-system daemonset/fabric-node -o jsonpath={.spec.template.spec.containers[0].image}"));
+                await MustServeAsync(pods[1], byKubeProxy: true);
+            }
+            Assert.Contains("the upgrade is final", guide.Run("install/upgrade.md", "Finalize"), StringComparison.Ordinal);
+            guide.Run("guides/services.md", "Remove kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
-            guide.Run("Roll back to kube-proxy");
+            guide.Run("guides/services.md", "Roll back to kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: true);
-            guide.Run("Switch from kube-proxy");
+            guide.Run("guides/services.md", "Remove kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
         }
         guide.Shell("kubectl delete daemonset web client --cascade=foreground");
@@ -62,7 +73,7 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
 
         // As in a cluster that has switched without the ConfigMap: only the journals know the API server's own address.
         guide.Shell("kubectl delete configmap fabric-api-server -n fabric-system");
-        var said = guide.Run("Uninstall");
+        var said = guide.Run("install/uninstall.md", "On Kubernetes");
         foreach (var (node, kubelet) in lab.Nodes.Zip(lab.Kubelets))
         {
             Assert.Contains($"condition NetworkUnavailable of Node {node.Name} removed", said, StringComparison.Ordinal);

@@ -64,7 +64,7 @@ public sealed partial class FurtherInterfacesTests
         // Without one of its pods there is no chain; with it there is one again.
         await LabelAsync("ngfw", "other");
         await WaitForStateAsync(s_chains, Chain, "CreateInternalError");
-        await WaitForNoteAsync(Chain, "Invalid", "spec.routingSpec.networkChain leads through 'app=ngfw'");
+        await WaitForNoteAsync(Chain, "Invalid", "spec.routingSpec.networkChain passes through 'app=ngfw'");
         await LabelAsync("ngfw", "ngfw");
         await WaitForStateAsync(s_chains, Chain, "Created");
         await LabWait.UntilAsync(() => Task.FromResult(RoutesOf(left).Length > 0 && left.Pings(there[^1])), "the chain leads there again", Long);

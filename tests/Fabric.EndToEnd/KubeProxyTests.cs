@@ -8,7 +8,7 @@ public sealed class KubeProxyIptablesTests(KubeProxyLab lab) : KubeProxyTests(la
 [Trait("Tier", "all")]
 public sealed class KubeProxyNftablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "nftables"), IClassFixture<KubeProxyLab>;
 
-/// <summary>The real kube-proxy beside the agents, and the change-over from it as docs/install.md has it.</summary>
+/// <summary>The real kube-proxy beside the agents, and the change-over from it.</summary>
 public abstract class KubeProxyTests(KubeProxyLab lab, string mode)
 {
     private const string ClusterIp = "10.96.0.90", Balancer = "10.90.0.100";

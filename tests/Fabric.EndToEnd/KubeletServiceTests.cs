@@ -10,7 +10,7 @@ namespace Fabric.EndToEnd;
 [Trait("Tier", "all")]
 public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<KubeletServiceLab>
 {
-    private const string Balancer = KubeletServiceLab.FirstPoolAddress;
+    private const string Balancer = KubeletServiceLab.PoolAddress;
 
     private const int Port = 8080;
 

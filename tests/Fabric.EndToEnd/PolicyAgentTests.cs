@@ -273,7 +273,7 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         {
             await ChangesAsync(() => lab.PutEgressPolicy(""), reaches: false, "nothing is allowed");
             var drop = (await FabricTool.RunAsync(lab.First, "explain", "drop", "default/client-g", "10.96.0.77", "--port", "443")).MustEndWith(0).Stdout;
-            Assert.Contains($"no rule of NetworkPolicy default/db allows it; the Service at 10.96.0.77 port 443 leads to {outside} port 5432", drop, StringComparison.Ordinal);
+            Assert.Contains($"no rule of NetworkPolicy default/db allows it; the Service at 10.96.0.77 port 443 forwards to {outside} port 5432", drop, StringComparison.Ordinal);
             await ChangesAsync(() => lab.PutEgressPolicy($"{outside}/32"), reaches: true, "the endpoint is allowed");
             await ChangesAsync(() => lab.PutServiceFor(outside, IPAddress.Parse("10.90.0.77")), reaches: false, "another endpoint is not allowed");
             await ChangesAsync(() => lab.PutServiceFor(outside), reaches: true, "that endpoint is gone");

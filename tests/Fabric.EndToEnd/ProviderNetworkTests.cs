@@ -135,7 +135,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
         }
         else
         {
-            await WaitForNoteAsync("beside", $"{Nic} has the node's own address 192.0.2.77, so these pods need the VLAN interface {Nic}.100 on it, and the kernel makes none");
+            await WaitForNoteAsync("beside", $"{Nic} has the node's own address 192.0.2.77, so these pods need the VLAN interface {Nic}.100 on it, and the kernel can't create it");
         }
         Assert.DoesNotContain(Nic, lab.First.BridgePorts());
         Assert.True(Pings(neighbour, "192.0.2.77"));

@@ -11,7 +11,7 @@ public sealed class IptablesNftServiceTests(IptablesNftServiceLab lab) : Service
 {
     private readonly IptablesNftServiceLab _lab = lab;
 
-    /// <summary>As docs/operations.md says: an accept in Fabric's table does not undo another table's drop.</summary>
+    /// <summary>As docs/install/distributions.md says: an accept in Fabric's table does not undo another table's drop.</summary>
     [SkippableFact]
     public Task Where_forwarding_drops_by_default_the_gateway_must_be_allowed() => _lab.TestAsync(async () =>
     {

@@ -4,7 +4,7 @@ namespace Fabric.Kernel;
 
 /// <summary>
 /// Sends one matrix of Services, clients and packets through the node with Fabric's proxy and through the node with the real kube-proxy. The nodes mirror each
-/// other, so the results must be equal, but for the differences that docs/operations.md lists.
+/// other, so the results must be equal, but for the differences that docs/reference/service-behavior.md lists.
 /// </summary>
 [Collection(nameof(KernelLab))]
 [Trait("Tier", "all")]

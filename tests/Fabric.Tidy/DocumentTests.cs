@@ -22,20 +22,33 @@ public sealed partial class DocumentTests
         _findings.AssertNone();
     }
 
-    [SkippableFact]
-    public void Every_option_of_the_agent_is_documented()
+    [Fact]
+    public void The_manual_has_at_most_15000_words_without_reference_and_design()
     {
-        var readme = Tree.Files.FirstOrDefault(file => file.Path == "README.md");
-        Skip.If(readme is null, "there is no README.md to document the options in");
-        var documents = string.Join('\n', Tree.Ending(".md").Under("docs/").Append(readme).Select(file => file.Text));
-        foreach (var file in Tree.CSharp.Where(file => file.Path.EndsWith("/NodeOptionSpecs.cs", StringComparison.Ordinal)))
+        string[] parts = ["README.md", "docs/concepts.md", "docs/install/", "docs/guides/", "docs/operate/"];
+        var pages = Tree.Ending(".md").Where(file => parts.Any(part => file.Path.StartsWith(part, StringComparison.Ordinal)));
+        Assert.InRange(pages.Sum(page => page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length), 1, 15_000);
+    }
+
+    [Fact]
+    public void The_readme_links_to_every_page()
+    {
+        var readme = Tree.Files.Single(file => file.Path == "README.md");
+        foreach (var page in Tree.Ending(".md").Under("docs/").Where(page => !page.Path.StartsWith("docs/decisions/", StringComparison.Ordinal)))
         {
-            foreach (Match match in OptionSpec().Matches(file.Text))
-            {
-                var option = "--" + match.Groups["name"].Value;
-                if (!Regex.IsMatch(documents, Regex.Escape(option) + @"(?![\w-])"))
-                    _findings.Add(file, file.LineOf(match.Index), $"{option} stands in no document: describe it in README.md or in docs/");
-            }
+            if (!readme.Text.Contains($"({page.Path})", StringComparison.Ordinal))
+                _findings.Add(page, 1, "README.md has no link to it");
+        }
+        _findings.AssertNone();
+    }
+
+    [Fact]
+    public void Every_page_that_code_or_a_manifest_names_exists()
+    {
+        foreach (var file in Tree.Texts.Except(Tree.Ending(".md")).Except(Tree.Texts.Under("tests/Fabric.Tidy/")))
+        {
+            foreach (var page in Page().Matches(file.Text).Where(page => !File.Exists(Path.Combine(Tree.Root, page.Value))))
+                _findings.Add(file, file.LineOf(page.Index), $"{page.Value} does not exist");
         }
         _findings.AssertNone();
     }
@@ -114,8 +127,8 @@ public sealed partial class DocumentTests
     [GeneratedRegex(@"^```.*?^```|`[^`\n]+`", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Code();
 
-    [GeneratedRegex("""new\("(?<name>[a-z0-9-]+)",""")]
-    private static partial Regex OptionSpec();
+    [GeneratedRegex(@"(?<![\w/])docs/[\w./-]+\.md")]
+    private static partial Regex Page();
 
     [GeneratedRegex(@"(?<![\w.}])/(home|Users|root)/[\w.-]+")]
     private static partial Regex HomeFolder();

@@ -20,7 +20,7 @@ public sealed partial class ManifestTests
             {
                 var key = ConfigurationKey().Match(line).Groups[1].Value;
                 if (!options.Contains(key))
-                    _findings.Add(manifest, index + 1, $"'{key}' is no option of fabric-node, which will not start: see docs/options.md");
+                    _findings.Add(manifest, index + 1, $"'{key}' is no option of fabric-node, which will not start: see docs/reference/options.md");
             }
         }
         _findings.AssertNone();
@@ -51,8 +51,7 @@ public sealed partial class ManifestTests
     [Fact]
     public void The_agents_rights_are_exactly_those_that_are_documented()
     {
-        var document = File("docs/kubernetes.md");
-        var table = document.Text[document.Text.IndexOf("### In the cluster", StringComparison.Ordinal)..document.Text.IndexOf("### On a node", StringComparison.Ordinal)];
+        var table = File("docs/reference/rbac.md").Text;
         var documented = DocumentedRight().Matches(table).SelectMany(m => Rights(NotInKind().Replace(m.Groups[1].Value, ""), m.Groups[2].Value));
         var given = GivenRight().Matches(File("k8s/base/rbac.yaml").Text).SelectMany(m => Rights(m.Groups[1].Value, m.Groups[2].Value));
         Assert.Equal(given.Order(StringComparer.Ordinal), documented.Order(StringComparer.Ordinal));

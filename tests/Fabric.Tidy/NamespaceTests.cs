@@ -2,11 +2,11 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.Tidy;
 
-/// <summary>The inner walls of agent and data path: a room is a folder of the project with a namespace of its own.</summary>
-public sealed partial class RoomTests
+/// <summary>The layers inside the agent and the data path: each is a folder of the project with a namespace of the same name.</summary>
+public sealed partial class NamespaceTests
 {
-    /// <summary>Each room may use only those before it, and what lies beside the rooms may use none. CONTRIBUTING.md says what belongs where.</summary>
-    private static readonly SortedDictionary<string, string[]> Rooms = new(StringComparer.Ordinal)
+    /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
+    private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
         ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Features"],
         ["Fabric.Node"] =
@@ -19,23 +19,23 @@ public sealed partial class RoomTests
     private readonly Findings _findings = new();
 
     [Fact]
-    public void A_room_uses_only_those_before_it()
+    public void A_layer_uses_only_those_before_it()
     {
-        foreach (var (project, rooms) in Rooms)
+        foreach (var (project, layers) in Layers)
         {
             foreach (var file in Tree.CSharp.Under($"src/{project}/").Where(file => !file.Path.EndsWith("/Program.cs", StringComparison.Ordinal)))
-                Check(file, project, rooms);
+                Check(file, project, layers);
         }
         _findings.AssertNone();
     }
 
-    private void Check(SourceFile file, string project, string[] rooms)
+    private void Check(SourceFile file, string project, string[] layers)
     {
-        var room = file.Path.Split('/') is [_, _, var folder, _, ..] ? folder : "";
-        var place = Array.IndexOf(rooms, room);
-        if (place < 0 && room.Length > 0)
+        var layer = file.Path.Split('/') is [_, _, var folder, _, ..] ? folder : "";
+        var place = Array.IndexOf(layers, layer);
+        if (place < 0 && layer.Length > 0)
         {
-            _findings.Add(file, 1, "in no room that the list in RoomTests knows: put it into one, or say there which rooms a new one may use");
+            _findings.Add(file, 1, "in no layer that the list in NamespaceTests knows: put it into one, or say there which layers a new one may use");
             return;
         }
         var code = Words().Replace(file.Text, match => new string(' ', match.Length));
@@ -43,9 +43,9 @@ public sealed partial class RoomTests
         {
             if (match.Groups["project"].Value is { Length: > 0 } other && other != project)
                 continue;
-            var used = Array.IndexOf(rooms, match.Groups["room"].Value);
+            var used = Array.IndexOf(layers, match.Groups["layer"].Value);
             if (used > place)
-                _findings.Add(file, file.LineOf(match.Index), $"{file.Path} may not use {rooms[used]}: move the shared type, or pass it in from above");
+                _findings.Add(file, file.LineOf(match.Index), $"{file.Path} may not use {layers[used]}: move the shared type, or pass it in from above");
         }
     }
 
@@ -54,6 +54,6 @@ public sealed partial class RoomTests
     private static partial Regex Words();
 
     // "using Fabric.Node.Cluster;", "Fabric.Node.Cluster.X" and "Cluster.X", which the namespace around it allows as well.
-    [GeneratedRegex(@"\b(?<project>Fabric\.\w+)\.(?<room>\w+)|(?<![\w.?)\]])(?:Node\.|Datapath\.)?(?<room>[A-Z]\w+)\.[A-Z]\w+")]
+    [GeneratedRegex(@"\b(?<project>Fabric\.\w+)\.(?<layer>\w+)|(?<![\w.?)\]])(?:Node\.|Datapath\.)?(?<layer>[A-Z]\w+)\.[A-Z]\w+")]
     private static partial Regex Mention();
 }

@@ -5,7 +5,7 @@ namespace Fabric.Tidy;
 /// <summary>Who may use whom. The table is the wall that keeps the pure parts pure; CONTRIBUTING.md says why.</summary>
 public sealed class ProjectTests
 {
-    private static readonly SortedDictionary<string, string[]> Rooms = new(StringComparer.Ordinal)
+    private static readonly SortedDictionary<string, string[]> References = new(StringComparer.Ordinal)
     {
         ["Fabric.Messages"] = [],
         ["Fabric.Actors"] = ["Fabric.Messages"],
@@ -36,12 +36,12 @@ public sealed class ProjectTests
     private readonly Findings _findings = new();
 
     [Fact]
-    public void A_project_references_only_rooms_that_it_may_enter()
+    public void A_project_references_only_the_projects_that_it_may_use()
     {
         foreach (var file in Tree.Ending(".csproj").Under("src/"))
         {
             var name = Path.GetFileNameWithoutExtension(file.Path);
-            if (!Rooms.TryGetValue(name, out var allowed))
+            if (!References.TryGetValue(name, out var allowed))
             {
                 _findings.Add(file, 1, "a project that the table in ProjectTests does not know: say there what it may reference");
                 continue;

@@ -30,8 +30,8 @@ internal enum AskedAddress
 internal sealed record AskingEnd(string Name, EndToEndNode? Node, string? Address);
 
 /// <summary>
-/// Which answers a Service of type LoadBalancer may give, read off the reference of the API's objects and the table of what servers see in docs/operations.md.
-/// Shares no code with what it judges.
+/// The answers that a LoadBalancer Service may give, according to the API reference and docs/reference/service-behavior.md.
+/// It shares no code with the code under test.
 /// </summary>
 internal sealed record AskedService(bool IsInternalLocal, bool IsExternalLocal, bool HasRanges, IReadOnlyList<ServingEnd> Ends)
 {

@@ -7,7 +7,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>
 /// A Kubernetes cluster of real parts: control plane, and two nodes with kubelet, containerd and Open vSwitch each. Fabric is installed on
-/// it as docs/install.md says.
+/// it from the shipped manifests.
 /// </summary>
 public class KubeletLab : IAsyncLifetime
 {

@@ -3,12 +3,28 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>A new cluster that has never had kube-proxy.</summary>
-public sealed class KubeletServiceLab : KubeletLab
+public class KubeletServiceLab : KubeletLab
 {
-    internal const string FirstPoolAddress = "10.90.0.100", LastPoolAddress = "10.90.0.101";
+    internal const string PoolAddress = "10.90.0.100";
 
     /// <returns>For each node a server and a client.</returns>
     internal Task<IReadOnlyList<LabSandbox>> InstallAsync()
+    {
+        InstallWithoutKubeProxy();
+        Cluster.Apply($$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: AddressPool
+            metadata: {name: public}
+            spec: {addresses: [{{PoolAddress}}]}
+            """);
+        Cluster.Kubectl("wait", "--for=condition=Ready", "addresspool/public", "--timeout=60s");
+        return PodsAsync("web", "client");
+    }
+
+    internal void MustLackNoRight() => Assert.DoesNotContain("forbidden",
+        Cluster.Kubectl("logs", "--namespace=fabric-system", "--all-pods", "--tail=-1", "daemonset/fabric-node"), StringComparison.OrdinalIgnoreCase);
+
+    protected void InstallWithoutKubeProxy()
     {
         ServiceLab.MakeOutside(Underlay);
         Cluster.Apply($$"""
@@ -22,18 +38,7 @@ public sealed class KubeletServiceLab : KubeletLab
             data: {host: {{ServerAddress}}, port: "{{Cluster.Port}}"}
             """);
         Install("fabric-without-kube-proxy.yaml");
-        Cluster.Apply($$"""
-            apiVersion: fabric.cni.dev/v1alpha1
-            kind: AddressPool
-            metadata: {name: public}
-            spec: {addresses: [{{FirstPoolAddress}}-{{LastPoolAddress}}]}
-            """);
-        Cluster.Kubectl("wait", "--for=condition=Ready", "addresspool/public", "--timeout=60s");
-        return PodsAsync("web", "client");
     }
-
-    internal void MustLackNoRight() => Assert.DoesNotContain("forbidden",
-        Cluster.Kubectl("logs", "--namespace=fabric-system", "--all-pods", "--tail=-1", "daemonset/fabric-node"), StringComparison.OrdinalIgnoreCase);
 
     protected override void StartProxy(ILabNode node)
     {

@@ -4,15 +4,17 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Runs the commands of docs/install.md on a cluster, in a folder with the manifests.</summary>
-public sealed partial class InstallGuide
+/// <summary>Runs the manual's examples on a cluster, in a folder with the manifests. CONTRIBUTING.md has the conventions.</summary>
+public sealed partial class Manual
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(6);
+
+    private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(90);
 
     private readonly string _folder;
     private readonly Dictionary<string, string> _environment;
 
-    public InstallGuide(LabKubernetes cluster)
+    public Manual(LabKubernetes cluster)
     {
         _folder = Path.Combine(cluster.Folder, "checkout");
         var manifests = Directory.CreateDirectory(Path.Combine(_folder, "k8s")).FullName;
@@ -26,30 +28,68 @@ public sealed partial class InstallGuide
         {
             ["KUBECONFIG"] = cluster.AdminKubeconfig,
             ["KUBECACHEDIR"] = Path.Combine(_folder, "cache"),
-            ["PATH"] = $"{LabKubernetes.Assets}:{Environment.GetEnvironmentVariable("PATH")}",
+            ["PATH"] = $"{LabCheckout.Out}:{LabKubernetes.Assets}:{Environment.GetEnvironmentVariable("PATH")}",
             ["API_HOST"] = new Uri(cluster.Url).Host,
             ["API_PORT"] = cluster.Port.ToString(CultureInfo.InvariantCulture),
         };
     }
 
-    /// <summary>Runs each command with the prompt <c>$</c> between a heading and the next one. All must succeed.</summary>
+    /// <summary>The text between a heading of a page and the next one.</summary>
+    /// <param name="page">The path below docs/.</param>
+    public static string Section(string page, string heading) => Assert.Single(
+        Heading().Split(File.ReadAllText(Path.Combine(LabCheckout.Root, "docs", page))), s => s.StartsWith($"{heading}\n", StringComparison.Ordinal));
+
+    /// <summary>Saves a section's files and runs its commands. A command must succeed, or else come to print the output that the page shows.</summary>
     /// <returns>What they printed.</returns>
-    public string Run(string heading)
+    public string Run(string page, string heading)
     {
-        var guide = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "docs", "install.md"));
-        var section = Assert.Single(Heading().Split(guide), s => s.StartsWith($"{heading}\n", StringComparison.Ordinal));
+        var section = Section(page, heading);
+        foreach (Match file in NamedFile().Matches(section))
+            File.WriteAllText(Path.Combine(_folder, file.Groups["name"].Value), file.Groups["content"].Value);
         var commands = Command().Matches(section);
         Assert.NotEmpty(commands);
-        return string.Concat(commands.Select(c => Shell(c.Groups[1].Value)));
+        return string.Concat(commands.Select(c => c.Groups["output"].Value.Length == 0
+            ? Shell(c.Groups["command"].Value)
+            : AwaitOutput(c.Groups["command"].Value, c.Groups["output"].Value)));
     }
 
     public string Shell(string command) =>
         LabCommand.Run("bash", ["-ec", $"cd \"$0\"; {command}", _folder], _environment, deadline: CommandTimeout);
 
+    private static Regex PatternOf(string line) => new($"^{Regex.Escape(Normalize(line)).Replace("…", ".*", StringComparison.Ordinal)}$", RegexOptions.Multiline);
+
+    private static string Normalize(string output) => string.Join('\n', output.Split('\n').Select(line => Space().Replace(Varying().Replace(line, "_"), " ").Trim()));
+
+    /// <summary>Only queries have their output in the manual, so they can be repeated. A negative answer has an exit code.</summary>
+    private string AwaitOutput(string command, string documented)
+    {
+        var (output, patterns) = ("", documented.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(PatternOf).ToList());
+        try
+        {
+            LabWait.Until(() => Normalize(output = Shell($"{command} 2>&1 || true")) is var seen && patterns.TrueForAll(line => line.IsMatch(seen)),
+                $"{command} prints what the manual shows", OutputTimeout);
+        }
+        catch (LabException e)
+        {
+            throw new EndToEndException($"{command} printed\n{output}instead of\n{documented}", e);
+        }
+        return output;
+    }
+
     [GeneratedRegex("^#{2,} ", RegexOptions.Multiline)]
     private static partial Regex Heading();
 
+    [GeneratedRegex(@"^```yaml\n# (?<name>[\w-]+\.yaml)\n(?<content>.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex NamedFile();
+
     /// <summary>Indented lines continue a command.</summary>
-    [GeneratedRegex(@"^\$ (.*(?:\n +.*)*)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\$ (?<command>.*(?:\n +.*)*)\n(?<output>(?:(?!\$ |```).*\n)*)", RegexOptions.Multiline)]
     private static partial Regex Command();
+
+    /// <summary>Times, ages, node names, ClusterIPs and node ports.</summary>
+    [GeneratedRegex(@"\d\d:\d\d:\d\d\.\d+|\b(\d+[ms])+$|\bnode(-[a-z]|\d+)\b|\b10\.(9[6-9]|1[01]\d)\.\d+\.\d+|(?<=:)3\d{4}(?=/)")]
+    private static partial Regex Varying();
+
+    [GeneratedRegex(" +")]
+    private static partial Regex Space();
 }

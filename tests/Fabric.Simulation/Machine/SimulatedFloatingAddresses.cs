@@ -17,17 +17,17 @@ internal sealed class SimulatedFloatingAddresses(SimulationRun run, SimulatedPro
         ArgumentOutOfRangeException.ThrowIfLessThan(atMost, IFloatingAddresses.Shortest);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(atMost, IFloatingAddresses.Longest);
         var latest = run.Loop.Now + process.Time.ToWorld(atMost);
-        await StepAsync("hold floating addresses");
+        await StepAsync("add virtual IPs");
         var own = IpAddress.Parse(machine.Spec.Vtep);
         // The kernel may be up to two seconds early.
         machine.Kernel.Hold(addresses.Remove(own), latest - run.Random.UpTo(TimeSpan.FromSeconds(2)));
         if (addresses.Contains(own))
-            throw new KernelException(RejectionCode.Kernel, "hold floating addresses", $"{own} can't be held here: the machine has it already", isTransient: false);
+            throw new KernelException(RejectionCode.Kernel, "add virtual IPs", $"{own} can't be held here: the machine has it already", isTransient: false);
     }
 
     public async Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken)
     {
-        await StepAsync("read floating addresses");
+        await StepAsync("read virtual IPs");
         return machine.Kernel.FloatingAddresses;
     }
 

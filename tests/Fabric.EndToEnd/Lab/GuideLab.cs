@@ -1,0 +1,43 @@
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>A cluster that is as the guides assume it: Fabric is installed, and the outside routes 192.0.2.0/24 to the nodes' link.</summary>
+public sealed class GuideLab : KubeletServiceLab
+{
+    /// <summary>The guides' image. Here it is an idle one, and tests listen in the pods' namespaces.</summary>
+    private const string Image = "docker.io/library/nginx:1.27";
+
+    private Manual? _manual;
+
+    internal Manual Manual => _manual ??= Prepare();
+
+    /// <summary>The ready pods whose names begin so, once there are that many.</summary>
+    internal async Task<IReadOnlyList<LabSandbox>> RunningAsync(string prefix, int count = 1)
+    {
+        var pods = new List<LabSandbox>();
+        await LabWait.UntilAsync(async () =>
+        {
+            pods.Clear();
+            foreach (var runtime in Kubelets.Select(kubelet => kubelet.Runtime))
+                pods.AddRange(await Task.WhenAll((await runtime.PodsAsync()).Select(runtime.PodAsync)));
+            pods.RemoveAll(pod => !pod.IsReady || !pod.Name.StartsWith(prefix, StringComparison.Ordinal));
+            return pods.Count == count;
+        }, $"{count} pods {prefix} run", TimeSpan.FromMinutes(2));
+        return pods;
+    }
+
+    protected override void Load(LabContainerd runtime)
+    {
+        base.Load(runtime);
+        runtime.Tag(LabContainerd.IdleImage, Image);
+    }
+
+    private Manual Prepare()
+    {
+        InstallWithoutKubeProxy();
+        Cluster.Kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=60s");
+        Underlay.Namespace.Ip("route", "replace", "192.0.2.0/24", "dev", LabUnderlay.Device, "src", ServiceLab.Outside);
+        return new Manual(Cluster);
+    }
+}
