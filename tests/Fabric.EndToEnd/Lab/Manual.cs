@@ -46,7 +46,7 @@ public sealed partial class Manual
         var section = Section(page, heading);
         foreach (Match file in NamedFile().Matches(section))
             File.WriteAllText(Path.Combine(_folder, file.Groups["name"].Value), file.Groups["content"].Value);
-        var commands = Command().Matches(section);
+        var commands = Command().Matches(section.Replace("--node node-a", "--node node1", StringComparison.Ordinal));
         Assert.NotEmpty(commands);
         return string.Concat(commands.Select(c => c.Groups["output"].Value.Length == 0
             ? Shell(c.Groups["command"].Value)
