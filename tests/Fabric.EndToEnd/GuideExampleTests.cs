@@ -37,6 +37,9 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
                 .Contains("dropped tcp/80 from pod default/web to pod default/db", StringComparison.Ordinal), "the drop is logged", Long);
         lab.Manual.Shell("kubectl label pod web app=api --overwrite");
         await AnswersAsync(web.Network!, $"{db.Addresses[0]}", "db ");
+
+        lab.Manual.Shell("sed -i s/app:.api/app:\\ other/ policy.yaml");
+        Assert.Contains("1 would be cut", lab.Manual.Shell("kubectl fabric policy test -f policy.yaml || [ $? = 4 ]"), StringComparison.Ordinal);
     });
 
     [SkippableFact]

@@ -31,6 +31,17 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
+    public void The_manual_uses_the_glossarys_terms()
+    {
+        foreach (var page in Tree.Ending(".md"))
+        {
+            foreach (Match term in RetiredTerm().Matches(WithoutCode(page.Text)))
+                _findings.Add(page, page.LineOf(term.Index), $"'{term.Value}' is not a standard term: see the glossary in docs/concepts.md");
+        }
+        _findings.AssertNone();
+    }
+
+    [Fact]
     public void The_readme_links_to_every_page()
     {
         var readme = Tree.Files.Single(file => file.Path == "README.md");
@@ -114,6 +125,9 @@ public sealed partial class DocumentTests
 
     [GeneratedRegex(@"\[[^\]\n]*\]\((?<target>[^)\s]+)(\s+""[^""]*"")?\)")]
     private static partial Regex Link();
+
+    [GeneratedRegex(@"\b(ribbon|floating address|the tracker|network card|keeper|anew|in step|lets? go|mend|rests|seats?|holder of the singletons)\b")]
+    private static partial Regex RetiredTerm();
 
     [GeneratedRegex("^[a-z][a-z0-9+.-]*:")]
     private static partial Regex Scheme();

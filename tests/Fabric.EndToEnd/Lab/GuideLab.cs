@@ -35,9 +35,12 @@ public sealed class GuideLab : KubeletServiceLab
 
     private Manual Prepare()
     {
-        InstallWithoutKubeProxy();
+        var manual = new Manual(Cluster);
+        ServiceLab.MakeOutside(Underlay);
+        manual.Run("guides/services.md", "Create a cluster without kube-proxy");
+        WaitForAgents();
         Cluster.Kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=60s");
         Underlay.Namespace.Ip("route", "replace", "192.0.2.0/24", "dev", LabUnderlay.Device, "src", ServiceLab.Outside);
-        return new Manual(Cluster);
+        return manual;
     }
 }

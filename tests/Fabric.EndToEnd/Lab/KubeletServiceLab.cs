@@ -10,22 +10,6 @@ public class KubeletServiceLab : KubeletLab
     /// <returns>For each node a server and a client.</returns>
     internal Task<IReadOnlyList<LabSandbox>> InstallAsync()
     {
-        InstallWithoutKubeProxy();
-        Cluster.Apply($$"""
-            apiVersion: fabric.cni.dev/v1alpha1
-            kind: AddressPool
-            metadata: {name: public}
-            spec: {addresses: [{{PoolAddress}}]}
-            """);
-        Cluster.Kubectl("wait", "--for=condition=Ready", "addresspool/public", "--timeout=60s");
-        return PodsAsync("web", "client");
-    }
-
-    internal void MustLackNoRight() => Assert.DoesNotContain("forbidden",
-        Cluster.Kubectl("logs", "--namespace=fabric-system", "--all-pods", "--tail=-1", "daemonset/fabric-node"), StringComparison.OrdinalIgnoreCase);
-
-    protected void InstallWithoutKubeProxy()
-    {
         ServiceLab.MakeOutside(Underlay);
         Cluster.Apply($$"""
             apiVersion: v1
@@ -38,7 +22,18 @@ public class KubeletServiceLab : KubeletLab
             data: {host: {{ServerAddress}}, port: "{{Cluster.Port}}"}
             """);
         Install("fabric-without-kube-proxy.yaml");
+        Cluster.Apply($$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: AddressPool
+            metadata: {name: public}
+            spec: {addresses: [{{PoolAddress}}]}
+            """);
+        Cluster.Kubectl("wait", "--for=condition=Ready", "addresspool/public", "--timeout=60s");
+        return PodsAsync("web", "client");
     }
+
+    internal void MustLackNoRight() => Assert.DoesNotContain("forbidden",
+        Cluster.Kubectl("logs", "--namespace=fabric-system", "--all-pods", "--tail=-1", "daemonset/fabric-node"), StringComparison.OrdinalIgnoreCase);
 
     protected override void StartProxy(ILabNode node)
     {
