@@ -135,11 +135,11 @@ clean: ## Delete everything that was built
 	@find src tests bench samples \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
 
 .PHONY: docs
-docs: ## Generate the tables of docs/reference from the options, commands, custom resources and metrics
+docs: ## Generate docs/reference and the chart's schema from the options, commands, custom resources and metrics
 	@FABRIC_WRITE_REFERENCE=1 $(STEP) 'generating the reference' dotnet test tests/Fabric.Cli.Tests -c Release --filter FullyQualifiedName~ReferenceTests
 
 .PHONY: manifests
-manifests: ## Render k8s/fabric.yaml and one file for each other overlay (installs kubectl if there is none)
+manifests: ## Render the manifests in k8s/ from the Helm chart (installs Helm and kubectl if they are missing)
 	@scripts/manifests.sh
 
 .PHONY: image

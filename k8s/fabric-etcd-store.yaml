@@ -1,4 +1,4 @@
-# Rendered from k8s/overlays/etcd-store by make manifests: change it there.
+# Rendered from charts/fabric and k8s/overlays/etcd-store by make manifests: change it there.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -9,6 +9,9 @@ metadata:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: addresspools.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -238,6 +241,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: egressaddresses.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -420,6 +426,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journals.fabric.cni.dev
@@ -729,6 +738,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsegments.fabric.cni.dev
@@ -911,6 +923,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsnapshots.fabric.cni.dev
@@ -1028,6 +1043,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: networks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1189,6 +1207,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: nodenetworks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1656,13 +1677,16 @@ subjects:
 apiVersion: v1
 data:
   fabric.yaml: |
-    cluster-store: "etcd://etcd.example:2379?ca=/etc/fabric-etcd/ca.crt&cert=/etc/fabric-etcd/tls.crt&key=/etc/fabric-etcd/tls.key"
-    kubernetes: in-cluster
-    pod-cidr-source: kubernetes
+    # The options of docs/reference/options.md. cluster-cidr and service-cidr must be those of the cluster.
     cluster-cidr: 10.244.0.0/16
-    service-cidr: 10.96.0.0/12
+    cluster-store: etcd://etcd.example:2379?ca=/etc/fabric-etcd/ca.crt&cert=/etc/fabric-etcd/tls.crt&key=/etc/fabric-etcd/tls.key
     install-cni-bin: /opt/cni/bin
     install-cni-conf: /etc/cni/net.d
+    journal-retention: 7d
+    journal-size: 512MiB
+    kubernetes: in-cluster
+    pod-cidr-source: kubernetes
+    service-cidr: 10.96.0.0/12
     sysctl-dir: /host/proc/sys
 kind: ConfigMap
 metadata:
@@ -1672,6 +1696,9 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: fabric-remoting
   namespace: fabric-system
 type: Opaque
@@ -1746,9 +1773,6 @@ spec:
             port: 9440
           periodSeconds: 2
         volumeMounts:
-        - mountPath: /etc/fabric-etcd
-          name: etcd
-          readOnly: true
         - mountPath: /etc/fabric
           name: config
           readOnly: true
@@ -1771,6 +1795,9 @@ spec:
           name: netns
         - mountPath: /tmp
           name: tmp
+        - mountPath: /etc/fabric-etcd
+          name: etcd
+          readOnly: true
       dnsPolicy: Default
       enableServiceLinks: false
       hostNetwork: true

@@ -1,4 +1,4 @@
-# Rendered from k8s/overlays/kind by make manifests: change it there.
+# Rendered from charts/fabric and k8s/overlays/kind by make manifests: change it there.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -9,6 +9,9 @@ metadata:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: addresspools.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -238,6 +241,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: egressaddresses.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -420,6 +426,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journals.fabric.cni.dev
@@ -729,6 +738,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsegments.fabric.cni.dev
@@ -911,6 +923,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsnapshots.fabric.cni.dev
@@ -1028,6 +1043,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: networks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1189,6 +1207,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: nodenetworks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1656,15 +1677,17 @@ subjects:
 apiVersion: v1
 data:
   fabric.yaml: |
-    cluster-store: "kubernetes:?namespace=fabric-system"
-    pod-cidr-source: kubernetes
-    # kind's own defaults (networking.podSubnet, networking.serviceSubnet).
+    # The options of docs/reference/options.md. cluster-cidr and service-cidr must be those of the cluster.
     cluster-cidr: 10.244.0.0/16
-    service-cidr: 10.96.0.0/16
+    cluster-store: kubernetes:?namespace=fabric-system
+    datapath-type: netdev
     install-cni-bin: /opt/cni/bin
     install-cni-conf: /etc/cni/net.d
+    journal-retention: 7d
+    journal-size: 512MiB
+    pod-cidr-source: kubernetes
+    service-cidr: 10.96.0.0/16
     sysctl-dir: /host/proc/sys
-    datapath-type: netdev
 kind: ConfigMap
 metadata:
   name: fabric-node
@@ -1673,6 +1696,9 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: fabric-remoting
   namespace: fabric-system
 type: Opaque
@@ -1812,13 +1838,13 @@ spec:
       tolerations:
       - operator: Exists
       volumes:
+      - configMap:
+          name: fabric-node
+        name: config
       - hostPath:
           path: /var/run/openvswitch
           type: DirectoryOrCreate
         name: ovs
-      - configMap:
-          name: fabric-node
-        name: config
       - hostPath:
           path: /run/fabric
           type: DirectoryOrCreate
@@ -1892,11 +1918,15 @@ spec:
         - sh
         - -ec
         image: fabric-ovs:dev
+        imagePullPolicy: IfNotPresent
         name: ovsdb-server
         resources:
           requests:
             cpu: 20m
             memory: 32Mi
+        securityContext:
+          seLinuxOptions:
+            type: spc_t
         volumeMounts:
         - mountPath: /var/run/openvswitch
           name: run
@@ -1926,6 +1956,7 @@ spec:
         - name: OVERLAY_PORT
           value: "4789"
         image: fabric-ovs:dev
+        imagePullPolicy: IfNotPresent
         lifecycle:
           postStart:
             exec:
@@ -1934,7 +1965,7 @@ spec:
               - -ec
               - |
                 set -- $(ip -oneline -4 address show to "$NODE_IP" | awk '$2 != "br-phy" { print $2, $4; exit }')
-                [ $# = 2 ] || { echo "no network card has the address $NODE_IP" >&2; exit 1; }
+                [ $# = 2 ] || { echo "no NIC has the address $NODE_IP" >&2; exit 1; }
                 card=$1 address=$2
                 link=$(ip -oneline link show "$card")
                 mac=$(echo "$link" | sed 's|.*link/ether \([^ ]*\).*|\1|')

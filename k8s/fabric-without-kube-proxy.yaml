@@ -1,4 +1,4 @@
-# Rendered from k8s/overlays/without-kube-proxy by make manifests: change it there.
+# Rendered from charts/fabric and k8s/overlays/without-kube-proxy by make manifests: change it there.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -9,6 +9,9 @@ metadata:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: addresspools.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -238,6 +241,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: egressaddresses.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -420,6 +426,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journals.fabric.cni.dev
@@ -729,6 +738,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsegments.fabric.cni.dev
@@ -911,6 +923,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: fabric
   name: journalsnapshots.fabric.cni.dev
@@ -1028,6 +1043,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: networks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1189,6 +1207,9 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: nodenetworks.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1656,19 +1677,15 @@ subjects:
 apiVersion: v1
 data:
   fabric.yaml: |
-    cluster-store: "kubernetes:?namespace=fabric-system"
-    pod-cidr-source: kubernetes
-    # What kube-controller-manager has as --cluster-cidr and kube-apiserver as --service-cluster-ip-range.
+    # The options of docs/reference/options.md. cluster-cidr and service-cidr must be those of the cluster.
     cluster-cidr: 10.244.0.0/16
-    service-cidr: 10.96.0.0/12
-    # NetworkPolicies and their like are enforced; "network-policy: off" lets everything through.
-    # What they drop is logged for namespaces with the annotation fabric.cni.dev/log-drops=true; "log-drops: all" does it for all.
-    # How much history each node keeps in its state directory: events older than the one, or beyond the other, are dropped.
-    journal-retention: 7d
-    journal-size: 512MiB
-    # Where the DaemonSet mounts the runtime's directories, wherever they are on the host, and the host's /proc/sys.
+    cluster-store: kubernetes:?namespace=fabric-system
     install-cni-bin: /opt/cni/bin
     install-cni-conf: /etc/cni/net.d
+    journal-retention: 7d
+    journal-size: 512MiB
+    pod-cidr-source: kubernetes
+    service-cidr: 10.96.0.0/12
     sysctl-dir: /host/proc/sys
 kind: ConfigMap
 metadata:
@@ -1678,6 +1695,9 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: fabric-remoting
   namespace: fabric-system
 type: Opaque

@@ -1,9 +1,14 @@
+# Rendered from charts/fabric/templates/ovn4nfv.yaml by make manifests: change it there.
 # The kinds of ovn4nfv, Nodus and ONAP, for a cluster that never had them: kubectl create -f ovn4nfv.yaml leaves those
 # that are there alone. Fabric makes a virtual network of each object; see docs/reference/compatibility.md.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: networks.k8s.plugin.opnfv.org
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -49,6 +54,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: providernetworks.k8s.plugin.opnfv.org
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -105,6 +114,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: networkchainings.k8s.plugin.opnfv.org
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: k8s.plugin.opnfv.org
   scope: Namespaced
@@ -131,6 +144,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: onapnetworks.kubernetes.onap.io
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: kubernetes.onap.io
   scope: Namespaced

@@ -1,6 +1,6 @@
-# Takes everything back that the agent has put on each node's host and written on its Node object: docs/install/uninstall.md. It stays until
-# it is deleted, and its log says what became of each thing. A pod is ready once its node is clean. To go on although pods are attached, add
-# --force to the arguments; if the agents had bridge-marker, add "--bridge-marker, on".
+# Rendered from charts/fabric/templates/uninstall.yaml by make manifests: change it there.
+# Removes Fabric from each node (docs/install/uninstall.md). A pod is ready once its node is clean, and its log lists what was removed.
+# To continue although pods are attached, add --force to the arguments. If the agents had bridge-marker, add --bridge-marker=on.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -19,9 +19,11 @@ spec:
       enableServiceLinks: false
       # The pod network may be gone, and the host's own has what is to be removed.
       hostNetwork: true
-      nodeSelector: {kubernetes.io/os: linux}
+      nodeSelector:
+        kubernetes.io/os: linux
+      priorityClassName: system-node-critical
       tolerations:
-        - operator: Exists
+      - operator: Exists
       initContainers:
         # As in the agent's DaemonSet.
         - name: find-runtime

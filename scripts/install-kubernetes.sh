@@ -6,6 +6,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
+. scripts/conda.sh
 
 version=1.34
 
@@ -20,8 +21,8 @@ if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
   exit 0
 fi
 
-prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/kubernetes-$version
-if [ ! -e "$prefix/.complete" ]; then
+name=kubernetes-$version
+if ! conda_installed "$name"; then
   if ! command -v micromamba >/dev/null; then
     echo "micromamba is not in PATH, so Kubernetes $version can't be installed, and KUBEBUILDER_ASSETS is not set." >&2
     if [ "${CI:-}" = true ]; then
@@ -31,15 +32,6 @@ if [ ! -e "$prefix/.complete" ]; then
     echo 'The tests use the in-memory API server. Tests that need kube-apiserver, kube-proxy or kubelets are skipped.' >&2
     exit 0
   fi
-  mkdir -p "$(dirname "$prefix")"
-  # Checkouts share the cache, and one of them may be installing right now.
-  exec 9>"$prefix.lock"
-  flock 9
-  if [ ! -e "$prefix/.complete" ]; then
-    rm -rf "$prefix"
-    step "installing Kubernetes $version and etcd into $prefix" micromamba create --yes --prefix "$prefix" --override-channels --channel conda-forge \
-      "kubernetes-server=$version" "kubernetes-node=$version" "kubernetes-client=$version" etcd >&2
-    touch "$prefix/.complete"
-  fi
+  conda_install "$name" "kubernetes-server=$version" "kubernetes-node=$version" "kubernetes-client=$version" etcd
 fi
-echo "$prefix/bin"
+echo "$(conda_prefix "$name")/bin"

@@ -104,6 +104,7 @@ report() {
 install_for_tests() {
   scripts/install-dependencies.sh || return 1
   scripts/install-kubernetes.sh >"$results/kubernetes" || return 1
+  scripts/install-helm.sh >/dev/null || return 1
   if selected "$kernel" && scripts/guest.sh --needed; then scripts/guest.sh --prepare; fi
 }
 

@@ -1,3 +1,4 @@
+# Rendered from charts/fabric/templates/daemonset.yaml by make manifests: change it there.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -8,24 +9,26 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: fabric-node}
   updateStrategy:
+    rollingUpdate:
+      maxUnavailable: 1
     type: RollingUpdate
-    rollingUpdate: {maxUnavailable: 1}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: fabric-node}
+      labels:
+        app.kubernetes.io/name: fabric-node
     spec:
       serviceAccountName: fabric-node
-      priorityClassName: system-node-critical
       # A node's tunnels, gateway and pods' host ends are in the host's own namespace.
       hostNetwork: true
       dnsPolicy: Default
       # A Service named fabric… would put FABRIC_… variables here, which the agent refuses.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
-      nodeSelector: {kubernetes.io/os: linux}
-      # It makes nodes ready, so it can't wait until they are.
+      nodeSelector:
+        kubernetes.io/os: linux
+      priorityClassName: system-node-critical
       tolerations:
-        - operator: Exists
+      - operator: Exists
       initContainers:
         # Where the container runtime looks for plugins differs between nodes, and a pod's volumes do not: this links to it from the state
         # directory. Of the two containers only this one sees the host's root directory. It has no capability, and ends at once.
@@ -72,18 +75,19 @@ spec:
             # Where SELinux enforces, an ordinary container may not connect to Open vSwitch's sockets on the host.
             seLinuxOptions: {type: spc_t}
           resources:
-            # Enough for 1,000 peers and 250 pods (docs/performance.md).
-            requests: {cpu: 100m, memory: 250Mi}
+            requests:
+              cpu: 100m
+              memory: 250Mi
           startupProbe:
-            httpGet: {host: 127.0.0.1, port: 9440, path: /startupz}
+            httpGet: {host: "127.0.0.1", port: 9440, path: /startupz}
             periodSeconds: 2
             failureThreshold: 150
           readinessProbe:
-            httpGet: {host: 127.0.0.1, port: 9440, path: /readyz}
+            httpGet: {host: "127.0.0.1", port: 9440, path: /readyz}
             periodSeconds: 5
             timeoutSeconds: 3
           livenessProbe:
-            httpGet: {host: 127.0.0.1, port: 9440, path: /healthz}
+            httpGet: {host: "127.0.0.1", port: 9440, path: /healthz}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -101,7 +105,7 @@ spec:
       volumes:
         - name: config
           configMap: {name: fabric-node}
-        # Open vSwitch's sockets; if it is missing, the pod waits for it.
+        # Open vSwitch's sockets. If the host is to provide the directory, the pod waits for it.
         - name: ovs
           hostPath: {path: /var/run/openvswitch, type: Directory}
         # The sockets of the CNI binary and of the fabric command.

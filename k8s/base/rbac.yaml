@@ -1,3 +1,4 @@
+# Rendered from charts/fabric/templates/rbac.yaml by make manifests: change it there.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

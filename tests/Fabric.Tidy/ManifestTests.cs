@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 
 namespace Fabric.Tidy;
@@ -60,41 +61,39 @@ public sealed partial class ManifestTests
     }
 
     [SkippableFact]
-    public void The_rendered_manifests_are_those_of_their_overlays()
+    public void The_manifests_are_rendered_from_the_chart()
     {
-        Skip.If(Kustomize() is not >= 5, "there is no kubectl with kustomize 5 or later in PATH");
-        foreach (var overlay in Directory.GetDirectories(Path.Combine(Tree.Root, "k8s", "overlays")).Select(d => Path.GetFileName(d)!))
+        Skip.If(Run("scripts/install-helm.sh").Length == 0, "micromamba is missing, so Helm can't be installed");
+        var copy = Directory.CreateTempSubdirectory("fab-t-k8s").FullName;
+        try
         {
-            var rendered = File(overlay == "host-ovs" ? "k8s/fabric.yaml" : $"k8s/fabric-{overlay}.yaml");
-            if (rendered.Text[(rendered.Text.IndexOf('\n') + 1)..] != Run("kubectl", "kustomize", Path.Combine(Tree.Root, "k8s", "overlays", overlay)))
-                _findings.Add(rendered, 1, $"is not what k8s/overlays/{overlay} says: make manifests");
+            var files = Tree.Files.Under("k8s/").Select(file => (File: file, Copy: Path.Combine(copy, file.Path["k8s/".Length..]))).ToList();
+            foreach (var (file, path) in files)
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+                System.IO.File.Copy(file.FullPath, path);
+            }
+            Run("scripts/manifests.sh", copy);
+            Assert.Equal(files.Count, Directory.GetFiles(copy, "*", SearchOption.AllDirectories).Length);
+            foreach (var (file, _) in files.Where(pair => pair.File.Text != System.IO.File.ReadAllText(pair.Copy)))
+                _findings.Add(file, 1, "is not what the chart renders: change charts/fabric, and run make manifests");
+        }
+        finally
+        {
+            Directory.Delete(copy, recursive: true);
         }
         _findings.AssertNone();
     }
 
-    /// <summary>The major version of the kustomize that kubectl has in it; null without kubectl.</summary>
-    private static int? Kustomize()
+    private static string Run(string script, params string[] arguments)
     {
-        try
-        {
-            return KustomizeVersion().Match(Run("kubectl", "version", "--client")) is { Success: true } found
-                ? int.Parse(found.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)
-                : null;
-        }
-        catch (System.ComponentModel.Win32Exception)
-        {
-            return null;
-        }
-    }
-
-    private static string Run(string program, params string[] arguments)
-    {
-        using var process = System.Diagnostics.Process.Start(
-            new System.Diagnostics.ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(Path.Combine(Tree.Root, script), arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var errors = process.StandardError.ReadToEndAsync();
         var text = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
-        return process.ExitCode == 0 ? text : $"{text}{errors.Result}";
+        Assert.True(process.ExitCode == 0, $"{script} failed: {errors.Result}");
+        return text;
     }
 
     private static SourceFile File(string path) => Tree.Files.Single(f => f.Path == path);
@@ -114,9 +113,6 @@ public sealed partial class ManifestTests
 
     [GeneratedRegex(@"resources: \[([^\]]+)\]\n(?:    resourceNames: .*\n)?    verbs: \[([^\]]+)\]")]
     private static partial Regex GivenRight();
-
-    [GeneratedRegex(@"Kustomize Version: v(\d+)")]
-    private static partial Regex KustomizeVersion();
 
     [GeneratedRegex(@"\{name: ([a-z-]+), mountPath:")]
     private static partial Regex Mount();

@@ -1,7 +1,12 @@
+# Rendered from charts/fabric/templates/crds/addresspools.yaml by make manifests: change it there.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: addresspools.fabric.cni.dev
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   group: fabric.cni.dev
   scope: Cluster

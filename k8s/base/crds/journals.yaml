@@ -1,3 +1,4 @@
+# Rendered from charts/fabric/templates/crds/journals.yaml by make manifests: change it there.
 # Journals: what the cluster has agreed on (members, pod CIDRs, tunnels, networks), event by event. One object per
 # stream; agents that hold the singleton lease write them, all others watch them. Deleting one loses the cluster's
 # decisions: pods go on, and nodes get other pod CIDRs when they restart.
@@ -5,6 +6,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: journals.fabric.cni.dev
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
     app.kubernetes.io/name: fabric
 spec:

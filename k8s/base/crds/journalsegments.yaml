@@ -1,9 +1,14 @@
+# Rendered from charts/fabric/templates/crds/journalsegments.yaml by make manifests: change it there.
 # Journal segments: commits that no longer fit into their Journal. Never changed. Fabric deletes them when a snapshot
 # covers them, or when a larger segment has taken their commits; one that its Journal refers to must stay.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: journalsegments.fabric.cni.dev
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
     app.kubernetes.io/name: fabric
 spec:

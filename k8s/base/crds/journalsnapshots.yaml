@@ -1,9 +1,14 @@
+# Rendered from charts/fabric/templates/crds/journalsnapshots.yaml by make manifests: change it there.
 # Journal snapshots: the state that a stream's events lead to, in parts of at most 512 KiB, so that members that join
 # read it instead of all events. Never changed. The newest two of each stream stay.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: journalsnapshots.fabric.cni.dev
+  annotations:
+    # Deleting a definition deletes its objects.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
     app.kubernetes.io/name: fabric
 spec:

@@ -1,3 +1,4 @@
+# Rendered from charts/fabric/templates/configmap.yaml by make manifests: change it there.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -5,12 +6,14 @@ metadata:
   namespace: fabric-system
 data:
   fabric.yaml: |
-    cluster-store: "kubernetes:?namespace=fabric-system"
-    pod-cidr-source: kubernetes
-    # kind's own defaults (networking.podSubnet, networking.serviceSubnet).
+    # The options of docs/reference/options.md. cluster-cidr and service-cidr must be those of the cluster.
     cluster-cidr: 10.244.0.0/16
-    service-cidr: 10.96.0.0/16
+    cluster-store: kubernetes:?namespace=fabric-system
+    datapath-type: netdev
     install-cni-bin: /opt/cni/bin
     install-cni-conf: /etc/cni/net.d
+    journal-retention: 7d
+    journal-size: 512MiB
+    pod-cidr-source: kubernetes
+    service-cidr: 10.96.0.0/16
     sysctl-dir: /host/proc/sys
-    datapath-type: netdev

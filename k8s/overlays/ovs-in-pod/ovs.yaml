@@ -1,3 +1,4 @@
+# Rendered from charts/fabric/templates/ovs.yaml by make manifests: change it there.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -14,17 +15,19 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: fabric-ovs}
     spec:
-      priorityClassName: system-node-critical
       automountServiceAccountToken: false
       enableServiceLinks: false
       hostNetwork: true
-      nodeSelector: {kubernetes.io/os: linux}
+      nodeSelector:
+        kubernetes.io/os: linux
+      priorityClassName: system-node-critical
       tolerations:
-        - operator: Exists
+      - operator: Exists
       containers:
         # make image builds it; any other with Open vSwitch 3.1 or later and a shell will do.
         - name: ovsdb-server
           image: fabric-ovs:dev
+          imagePullPolicy: IfNotPresent
           command: [sh, -ec]
           args:
             - |
@@ -33,13 +36,19 @@ spec:
               [ -e "$db" ] || ovsdb-tool create "$db" "$schema"
               [ "$(ovsdb-tool needs-conversion "$db" "$schema")" = no ] || ovsdb-tool convert "$db" "$schema"
               exec ovsdb-server "$db" --remote=punix:/var/run/openvswitch/db.sock --pidfile -vconsole:info -vfile:off
+          securityContext:
+            # Where SELinux enforces, an ordinary container may not write to the host's directories.
+            seLinuxOptions: {type: spc_t}
           resources:
-            requests: {cpu: 20m, memory: 32Mi}
+            requests:
+              cpu: 20m
+              memory: 32Mi
           volumeMounts:
             - {name: run, mountPath: /var/run/openvswitch}
             - {name: database, mountPath: /etc/openvswitch}
         - name: ovs-vswitchd
           image: fabric-ovs:dev
+          imagePullPolicy: IfNotPresent
           command: [sh, -ec]
           args:
             - |
@@ -58,7 +67,9 @@ spec:
             # It loads a kernel module and makes devices.
             privileged: true
           resources:
-            requests: {cpu: 100m, memory: 128Mi}
+            requests:
+              cpu: 100m
+              memory: 128Mi
           volumeMounts:
             - {name: run, mountPath: /var/run/openvswitch}
             - {name: modules, mountPath: /lib/modules, readOnly: true}

@@ -19,16 +19,23 @@ public sealed class ReferenceTests
     [Fact]
     public void The_metrics_are_current() => Check("metrics.md", MetricReference.Generate());
 
-    private static void Check(string name, string generated)
+    [Fact]
+    public void The_charts_schema_has_the_agents_options() => Update("charts/fabric/values.schema.json", ChartSchema.WithOptions);
+
+    private static void Check(string name, string generated) => Update($"docs/reference/{name}", page =>
     {
-        var path = Path.Combine(LabCheckout.Root, "docs", "reference", name);
-        var page = File.ReadAllText(path);
         var (begin, end) = (page.IndexOf(Begin, StringComparison.Ordinal), page.IndexOf(End, StringComparison.Ordinal));
         Assert.True(begin >= 0 && end > begin, $"{name} lacks the comments that mark its generated part");
-        var current = $"{page[..begin]}{Begin}\n{generated.Trim()}\n\n{page[end..]}";
+        return $"{page[..begin]}{Begin}\n{generated.Trim()}\n\n{page[end..]}";
+    });
+
+    private static void Update(string file, Func<string, string> regenerate)
+    {
+        var path = Path.Combine(LabCheckout.Root, file);
+        var text = File.ReadAllText(path);
         if (Environment.GetEnvironmentVariable("FABRIC_WRITE_REFERENCE") == "1")
-            File.WriteAllText(path, current);
+            File.WriteAllText(path, regenerate(text));
         else
-            Assert.True(page == current, $"docs/reference/{name} is stale: run make docs");
+            Assert.True(text == regenerate(text), $"{file} is stale: run make docs");
     }
 }

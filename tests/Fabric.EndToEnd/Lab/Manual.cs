@@ -4,7 +4,7 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Runs the manual's examples on a cluster, in a folder with the manifests. CONTRIBUTING.md has the conventions.</summary>
+/// <summary>Runs the manual's examples on a cluster, in a folder with the manifests and the chart. CONTRIBUTING.md has the conventions.</summary>
 public sealed partial class Manual
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(6);
@@ -17,18 +17,17 @@ public sealed partial class Manual
     public Manual(LabKubernetes cluster)
     {
         _folder = Path.Combine(cluster.Folder, "checkout");
-        var manifests = Directory.CreateDirectory(Path.Combine(_folder, "k8s")).FullName;
+        Directory.CreateDirectory(_folder);
+        LabCommand.Run("cp", "-r", Path.Combine(LabCheckout.Root, "k8s"), Path.Combine(LabCheckout.Root, "charts"), _folder);
         // The one option that a user would set for these nodes.
-        foreach (var file in Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "manifests")))
-        {
-            File.WriteAllText(Path.Combine(manifests, Path.GetFileName(file)), File.ReadAllText(file)
-                .Replace("    pod-cidr-source:", $"    datapath-type: {LabDatapath.Default.Type}\n    pod-cidr-source:", StringComparison.Ordinal));
-        }
+        foreach (var file in Directory.GetFiles(Path.Combine(_folder, "k8s")).Append(Path.Combine(_folder, "charts", "fabric", "values.yaml")))
+            File.WriteAllText(file, PodCidrSource().Replace(File.ReadAllText(file), $"${{indent}}datapath-type: {LabDatapath.Default.Type}\n$0"));
         _environment = new Dictionary<string, string>
         {
             ["KUBECONFIG"] = cluster.AdminKubeconfig,
             ["KUBECACHEDIR"] = Path.Combine(_folder, "cache"),
-            ["PATH"] = $"{LabCheckout.Out}:{LabKubernetes.Assets}:{Environment.GetEnvironmentVariable("PATH")}",
+            ["PATH"] = $"{LabCheckout.Out}:{LabKubernetes.Assets}:{HelmTool.Folder}:{Environment.GetEnvironmentVariable("PATH")}",
+            ["XDG_CACHE_HOME"] = Path.Combine(_folder, "cache"),
             ["API_HOST"] = new Uri(cluster.Url).Host,
             ["API_PORT"] = cluster.Port.ToString(CultureInfo.InvariantCulture),
         };
@@ -75,6 +74,9 @@ public sealed partial class Manual
         }
         return output;
     }
+
+    [GeneratedRegex("^(?<indent> +)pod-cidr-source:", RegexOptions.Multiline)]
+    private static partial Regex PodCidrSource();
 
     [GeneratedRegex("^#{2,} ", RegexOptions.Multiline)]
     private static partial Regex Heading();

@@ -1,0 +1,43 @@
+{{- define "fabric.image" -}}
+{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag }}{{ end }}
+{{- end }}
+
+{{/* The agent's options as it reads them. Helm has parsed on and off as booleans, and all numbers as floats. */}}
+{{- define "fabric.options" -}}
+{{- $options := dict "install-cni-bin" "/opt/cni/bin" "install-cni-conf" "/etc/cni/net.d" "sysctl-dir" "/host/proc/sys" }}
+{{- range $name, $value := .Values.options }}
+  {{- if kindIs "bool" $value }}
+    {{- $_ := set $options $name (ternary "on" "off" $value) }}
+  {{- else if kindIs "float64" $value }}
+    {{- $_ := set $options $name (int64 $value | toString) }}
+  {{- else if kindIs "slice" $value }}
+    {{- $_ := set $options $name (join "," $value) }}
+  {{- else if not (kindIs "invalid" $value) }}
+    {{- $_ := set $options $name (toString $value) }}
+  {{- end }}
+{{- end }}
+{{- /* With any other store the agent would run without policies and Services. */}}
+{{- if not (or (hasPrefix "kubernetes:" (get $options "cluster-store")) (hasKey $options "kubernetes")) }}
+  {{- $_ := set $options "kubernetes" "in-cluster" }}
+{{- end }}
+{{- toYaml $options }}
+{{- end }}
+
+{{/* The part of a pod's spec that all DaemonSets share. */}}
+{{- define "fabric.scheduling" -}}
+{{- $spec := dict }}
+{{- range $name, $value := pick .Values "priorityClassName" "nodeSelector" "affinity" "tolerations" "imagePullSecrets" }}
+  {{- if $value }}
+    {{- $_ := set $spec $name $value }}
+  {{- end }}
+{{- end }}
+{{- if $spec }}{{ toYaml $spec }}{{ end }}
+{{- end }}
+
+{{/* Host and port of the agent's probes. */}}
+{{- define "fabric.probe" -}}
+{{- $address := get .Values.options "health-address" | default "127.0.0.1:9440" }}
+{{- $port := regexFind "[0-9]+$" $address }}
+{{- $host := trimSuffix (printf ":%s" $port) $address | trimAll "[]" }}
+{{- printf "host: %q, port: %s" (has $host (list "0.0.0.0" "::") | ternary "127.0.0.1" $host) $port }}
+{{- end }}

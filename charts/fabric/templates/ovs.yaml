@@ -1,0 +1,136 @@
+{{- if .Values.ovs.enabled }}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: fabric-ovs
+  namespace: fabric-system
+  labels: {app.kubernetes.io/name: fabric-ovs}
+spec:
+  selector:
+    matchLabels: {app.kubernetes.io/name: fabric-ovs}
+  # A restart of ovs-vswitchd stops forwarding for a moment, so when it happens is the operator's choice.
+  updateStrategy:
+    type: OnDelete
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: fabric-ovs}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      hostNetwork: true
+      {{- include "fabric.scheduling" . | nindent 6 }}
+      containers:
+        # make image builds it; any other with Open vSwitch 3.1 or later and a shell will do.
+        - name: ovsdb-server
+          image: {{ include "fabric.image" .Values.ovs.image }}
+          imagePullPolicy: {{ .Values.ovs.image.pullPolicy }}
+          command: [sh, -ec]
+          args:
+            - |
+              # A new machine has no database yet; one of an older version gets the new schema.
+              db=/etc/openvswitch/conf.db schema=/usr/share/openvswitch/vswitch.ovsschema
+              [ -e "$db" ] || ovsdb-tool create "$db" "$schema"
+              [ "$(ovsdb-tool needs-conversion "$db" "$schema")" = no ] || ovsdb-tool convert "$db" "$schema"
+              exec ovsdb-server "$db" --remote=punix:/var/run/openvswitch/db.sock --pidfile -vconsole:info -vfile:off
+          securityContext:
+            # Where SELinux enforces, an ordinary container may not write to the host's directories.
+            seLinuxOptions: {type: spc_t}
+          resources:
+            {{- toYaml .Values.ovs.ovsdbResources | nindent 12 }}
+          volumeMounts:
+            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: database, mountPath: /etc/openvswitch}
+        - name: ovs-vswitchd
+          image: {{ include "fabric.image" .Values.ovs.image }}
+          imagePullPolicy: {{ .Values.ovs.image.pullPolicy }}
+          command: [sh, -ec]
+          args:
+            - |
+              until ovs-vsctl --no-wait --timeout=2 init; do sleep 1; done
+              ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')"
+              # Only the kernel datapath needs it; where there is no such module, bridges are of the userspace datapath.
+              modprobe openvswitch || true
+              # After a restart the kernel still has its flows. They stay until the agent has restored the tables and clears the flag, at most 10 s.
+              if ip link show ovs-system >/dev/null 2>&1; then
+                mark=fabric.cni.dev/flow-restore-wait
+                ovs-vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true "external_ids:\"$mark\"=true"
+                (sleep 10; ovs-vsctl --no-wait remove Open_vSwitch . other_config flow-restore-wait -- remove Open_vSwitch . external_ids "\"$mark\"") &
+              fi
+              exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile --mlockall -vconsole:info -vfile:off
+          {{- if .Values.ovs.userspaceUnderlay }}
+          # The userspace datapath sends and receives tunnel packets only at a bridge that has the node's address. The NIC stays with the kernel, so
+          # that the node does not depend on Open vSwitch. br-phy has a second copy of the address, and nftables forwards between the two.
+          env:
+            - name: NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            {{- $options := include "fabric.options" . | fromYaml }}
+            - {name: OVERLAY_PORT, value: {{ get $options "overlay-port" | default (eq (get $options "overlay") "geneve" | ternary "6081" "4789") | quote }}}
+          lifecycle:
+            # Each time, since a new ovs-vswitchd knows no route, and a node that was restarted may have another address.
+            postStart:
+              exec:
+                command:
+                  - sh
+                  - -ec
+                  - |
+                    set -- $(ip -oneline -4 address show to "$NODE_IP" | awk '$2 != "br-phy" { print $2, $4; exit }')
+                    [ $# = 2 ] || { echo "no NIC has the address $NODE_IP" >&2; exit 1; }
+                    card=$1 address=$2
+                    link=$(ip -oneline link show "$card")
+                    mac=$(echo "$link" | sed 's|.*link/ether \([^ ]*\).*|\1|')
+                    mtu=$(echo "$link" | sed 's|.* mtu \([^ ]*\).*|\1|')
+                    # A new bridge, also if there is one: so it returns when ovs-vswitchd has made all that the database says.
+                    ovs-vsctl --retry --timeout=60 --if-exists del-br br-phy -- add-br br-phy -- add-port br-phy br-phy-card \
+                      -- set Bridge br-phy datapath_type=netdev fail_mode=standalone "other_config:hwaddr=\"$mac\"" \
+                      -- set Interface br-phy "mtu_request=$mtu" -- set Interface br-phy-card type=internal "mtu_request=$mtu"
+                    for port in br-phy br-phy-card; do
+                      ip link set "$port" addrgenmode none
+                      ip link set "$port" up
+                    done
+                    ip address flush dev br-phy
+                    ip address add "$address" dev br-phy noprefixroute
+                    ovs-appctl ovs/route/add "$address" br-phy
+                    nft -f - <<RULES
+                    table netdev fabric-ovs
+                    delete table netdev fabric-ovs
+                    table netdev fabric-ovs {
+                      chain from-card {
+                        type filter hook ingress device "$card" priority 0
+                        ip daddr $NODE_IP udp dport $OVERLAY_PORT fwd to "br-phy-card"
+                        arp operation reply dup to "br-phy-card"
+                      }
+                      chain to-card {
+                        type filter hook ingress device "br-phy-card" priority 0
+                        fwd to "$card"
+                      }
+                    }
+                    RULES
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    nft delete table netdev fabric-ovs
+                    # They would outlive ovs-vswitchd.
+                    ip link delete br-phy
+                    ip link delete br-phy-card
+          {{- end }}
+          securityContext:
+            # It loads a kernel module and makes devices.
+            privileged: true
+          resources:
+            {{- toYaml .Values.ovs.vswitchdResources | nindent 12 }}
+          volumeMounts:
+            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: modules, mountPath: /lib/modules, readOnly: true}
+      volumes:
+        # Its sockets, which the agent mounts too.
+        - name: run
+          hostPath: {path: /var/run/openvswitch, type: DirectoryOrCreate}
+        # The bridges outlive the pod. On Debian /etc/openvswitch has only links to here.
+        - name: database
+          hostPath: {path: /var/lib/openvswitch, type: DirectoryOrCreate}
+        - name: modules
+          hostPath: {path: /lib/modules}
+{{- end }}

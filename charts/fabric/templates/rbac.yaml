@@ -1,0 +1,162 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: fabric-node
+  namespace: fabric-system
+---
+# One rule per use.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: fabric-node
+rules:
+  # Its own pod CIDRs and addresses; on the leader, all nodes.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get, list, watch]
+  # The condition NetworkUnavailable, and Open vSwitch's bridges as capacity (bridge-marker).
+  - apiGroups: [""]
+    resources: [nodes/status]
+    verbs: [patch]
+  {{- if get .Values.options "startup-taint" }}
+  # The removal of the startup taint.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [patch]
+  {{- end }}
+  # A pod's annotations at its ADD, and its uid for the events on it.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list, watch]
+  # Which further interfaces a pod has got, in an annotation: metadata goes with the status.
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
+  # Policies, and the labels that they select by.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list, watch]
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [clusternetworkpolicies]
+    verbs: [get, list, watch]
+  - apiGroups: [k8s.cni.cncf.io]
+    resources: [multi-networkpolicies, network-attachment-definitions]
+    verbs: [list, watch]
+  # Whether all of a policy is enforced.
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [clusternetworkpolicies/status]
+    verbs: [patch]
+  # Services and their endpoints, for the Service proxy, LoadBalancer IPs and egress policies.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [get, list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+  # Which addresses Services have.
+  - apiGroups: [networking.k8s.io]
+    resources: [servicecidrs]
+    verbs: [list, watch]
+  # Why a pod could not be attached, and what is wrong with a policy; a repeat reads the event and counts it up.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [create, get, patch]
+  # Virtual networks that the operator asks for; the patch is of the finalizer, which keeps one while pods use it.
+  - apiGroups: [fabric.cni.dev]
+    resources: [networks]
+    verbs: [get, list, watch, patch]
+  # Their status.
+  - apiGroups: [fabric.cni.dev]
+    resources: [networks/status]
+    verbs: [update]
+  # LoadBalancer IPs.
+  - apiGroups: [fabric.cni.dev]
+    resources: [addresspools]
+    verbs: [list, watch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [addresspools/status]
+    verbs: [patch]
+  - apiGroups: [""]
+    resources: [services/status]
+    verbs: [patch]
+  # Egress IPs.
+  - apiGroups: [fabric.cni.dev]
+    resources: [egressaddresses]
+    verbs: [list, watch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [egressaddresses/status]
+    verbs: [patch]
+  # k-vswitch's settings, and the nodes that still run it (k-vswitch-peers).
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [k-vswitch]
+    verbs: [get]
+  - apiGroups: [kvswitch.io]
+    resources: [vswitchconfigs]
+    verbs: [get, list, watch]
+  # Networks that users of ovn4nfv, Nodus and ONAP ask for; the patch is of the finalizer and the annotation with the VNI.
+  - apiGroups: [k8s.plugin.opnfv.org]
+    resources: [networks, providernetworks, networkchainings]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [kubernetes.onap.io]
+    resources: [onapnetworks]
+    verbs: [get, list, watch, patch]
+  # Their status.
+  - apiGroups: [k8s.plugin.opnfv.org]
+    resources: [networks/status, providernetworks/status, networkchainings/status]
+    verbs: [patch]
+  - apiGroups: [kubernetes.onap.io]
+    resources: [onapnetworks/status]
+    verbs: [patch]
+  # The node's own status object. The leader also marks those of nodes whose agent is down.
+  - apiGroups: [fabric.cni.dev]
+    resources: [nodenetworks]
+    verbs: [list, watch, create]
+  # Its content.
+  - apiGroups: [fabric.cni.dev]
+    resources: [nodenetworks/status]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: fabric-node
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: fabric-node}
+subjects:
+  - {kind: ServiceAccount, name: fabric-node, namespace: fabric-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: fabric-node
+  namespace: fabric-system
+rules:
+  # Membership and leader election.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, list, watch, create, patch, delete]
+  # The certificate authority for the agents' mutual TLS, which the first agent creates.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [fabric-remoting]
+    verbs: [get, patch]
+  # The streams' heads with their newest commits; a head is never deleted.
+  - apiGroups: [fabric.cni.dev]
+    resources: [journals]
+    verbs: [get, list, watch, create, update]
+  # Older commits and snapshots: written once, deleted when no head refers to them any more.
+  - apiGroups: [fabric.cni.dev]
+    resources: [journalsegments, journalsnapshots]
+    verbs: [get, list, create, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: fabric-node
+  namespace: fabric-system
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: fabric-node}
+subjects:
+  - {kind: ServiceAccount, name: fabric-node, namespace: fabric-system}

@@ -1,0 +1,71 @@
+image:
+  repository: fabric
+  tag: dev
+  # Overrides the tag, as in sha256:4f1d….
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Any option of the agent (docs/reference/options.md), except the paths that the DaemonSet mounts.
+options:
+  cluster-store: "kubernetes:?namespace=fabric-system"
+  pod-cidr-source: kubernetes
+  # These must equal kube-controller-manager's --cluster-cidr and kube-apiserver's --service-cluster-ip-range.
+  cluster-cidr: 10.244.0.0/16
+  service-cidr: 10.96.0.0/12
+  journal-retention: 7d
+  journal-size: 512MiB
+  metrics-address: 0.0.0.0:9441
+
+# The API server's own address. It is required with options.services=all, because no proxy serves its ClusterIP on a new node.
+apiServer:
+  host: ""
+  port: 6443
+
+etcd:
+  # A Secret with ca.crt, tls.crt and tls.key. It is mounted at /etc/fabric-etcd, for an etcd:// cluster store.
+  secretName: ""
+
+agent:
+  # Enough for 1,000 peers and 250 pods.
+  resources:
+    requests: {cpu: 100m, memory: 250Mi}
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {maxUnavailable: 1}
+  # Restart the agents when an upgrade changes their options.
+  restartOnChange: true
+  podLabels: {}
+  podAnnotations: {}
+
+# Open vSwitch in a DaemonSet of its own, for nodes that don't run it.
+ovs:
+  enabled: false
+  image:
+    repository: fabric-ovs
+    tag: dev
+    digest: ""
+    pullPolicy: IfNotPresent
+  # Attach the userspace datapath to the node's NIC, for nodes that are containers, as kind's. It needs options.datapath-type=netdev.
+  userspaceUnderlay: false
+  ovsdbResources:
+    requests: {cpu: 20m, memory: 32Mi}
+  vswitchdResources:
+    requests: {cpu: 100m, memory: 128Mi}
+
+# These apply to all DaemonSets. The agent makes nodes ready, so it tolerates every taint.
+priorityClassName: system-node-critical
+nodeSelector: {kubernetes.io/os: linux}
+affinity: {}
+tolerations:
+  - operator: Exists
+
+crds:
+  # Also install the kinds of ovn4nfv, Nodus and ONAP, such as ProviderNetwork.
+  ovn4nfv: false
+
+# Replace the agents by pods that remove Fabric from each node (docs/install/uninstall.md).
+uninstall:
+  enabled: false
+  # Continue although pods are attached. They lose their network.
+  force: false

@@ -1,0 +1,88 @@
+using System.Text.Json.Nodes;
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>What the chart renders, without a cluster.</summary>
+public sealed class ChartTests
+{
+    private const string Everything = """
+        image: {repository: registry.example/fabric, digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"}
+        imagePullSecrets: [{name: registry}]
+        options: {services: all, startup-taint: fabric.cni.dev/starting, health-address: "[::]:9500", datapath-type: netdev, overlay: geneve}
+        apiServer: {host: "fd00::1", port: 443}
+        etcd: {secretName: etcd}
+        agent: {podLabels: {team: net}, podAnnotations: {a: b}, updateStrategy: {type: OnDelete}}
+        ovs: {enabled: true, userspaceUnderlay: true}
+        crds: {ovn4nfv: true}
+        """;
+
+    [SkippableTheory]
+    [InlineData("")]
+    [InlineData(Everything)]
+    [InlineData("uninstall: {enabled: true, force: true}")]
+    public void The_chart_passes_lint_and_renders_the_same_twice(string values)
+    {
+        HelmTool.Run(values, "lint", "--strict", "--namespace", "fabric-system", HelmTool.Chart);
+        Assert.Equal(Render(values), Render(values));
+    }
+
+    [SkippableTheory]
+    [InlineData("bfd: on", "bfd", "on")]
+    [InlineData("bfd: true", "bfd", "on")]
+    [InlineData("network-policy: off", "network-policy", "off")]
+    [InlineData("metrics-address: off", "metrics-address", "off")]
+    [InlineData("metrics-address: null", "metrics-address", null)]
+    [InlineData("vni: 16000000", "vni", "16000000")]
+    [InlineData("cluster-cidr: [10.1.0.0/16, 'fd00::/48']", "cluster-cidr", "10.1.0.0/16,fd00::/48")]
+    [InlineData("cluster-name: 'a: #b'", "cluster-name", "a: #b")]
+    [InlineData("cluster-store: 'etcd://a:2379'", "kubernetes", "in-cluster")]
+    public void An_option_reaches_the_agent_as_it_was_meant(string option, string name, string? value)
+    {
+        var file = One(Render($"options: {{{option}}}"), "ConfigMap", "fabric-node")["data"]!["fabric.yaml"]!.GetValue<string>();
+
+        Assert.Equal(value, KubernetesApi.Manifest.Read(file).Single()[name]?.ToString());
+    }
+
+    [SkippableTheory]
+    [InlineData("options: {overlai: gre}", "overlai")]
+    [InlineData("options: {overlay: ipip}", "/options/overlay")]
+    [InlineData("options: {state-dir: /tmp}", "state-dir")]
+    [InlineData("imag: {tag: a}", "imag")]
+    [InlineData("options: {services: all}", "set apiServer.host")]
+    [InlineData("options: {health-address: off}", "the kubelet's probes need it")]
+    [InlineData("ovs: {userspaceUnderlay: true}", "needs ovs.enabled=true")]
+    public void A_wrong_value_is_named(string values, string message) =>
+        Assert.Contains(message, Assert.Throws<LabException>(() => Render(values)).Detail, StringComparison.Ordinal);
+
+    [SkippableFact]
+    public void Another_namespace_is_refused() => Assert.Contains("--namespace fabric-system",
+        Assert.Throws<LabException>(() => HelmTool.Run("", "template", HelmTool.Chart, "--namespace", "kube-system")).Detail, StringComparison.Ordinal);
+
+    [SkippableFact]
+    public void Probes_rights_and_the_underlay_follow_the_options()
+    {
+        var rendered = Render(Everything);
+
+        var agent = One(rendered, "DaemonSet", "fabric-node")["spec"]!["template"]!["spec"]!["containers"]![0]!;
+        Assert.Equal("""{"host":"127.0.0.1","port":9500,"path":"/readyz"}""", agent["readinessProbe"]!["httpGet"]!.ToJsonString());
+        Assert.StartsWith("registry.example/fabric@sha256:", agent["image"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("""{"apiGroups":[""],"resources":["nodes"],"verbs":["patch"]}""",
+            One(rendered, "ClusterRole", "fabric-node").ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("""{"name":"OVERLAY_PORT","value":"6081"}""", One(rendered, "DaemonSet", "fabric-ovs").ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void Only_a_changed_option_changes_the_agents_pods()
+    {
+        Assert.Equal(Template("options: {bfd: on}"), Template("options: {bfd: 'on'}"));
+        Assert.NotEqual(Template(""), Template("options: {bfd: on}"));
+
+        static string Template(string values) => One(Render(values), "DaemonSet", "fabric-node")["spec"]!["template"]!.ToJsonString();
+    }
+
+    private static string Render(string values) => HelmTool.Run(values, "template", "fabric", HelmTool.Chart, "--namespace", "fabric-system");
+
+    private static JsonObject One(string rendered, string kind, string name) =>
+        KubernetesApi.Manifest.Read(rendered).Single(o => $"{o["kind"]}" == kind && $"{o["metadata"]!["name"]}" == name);
+}
