@@ -241,7 +241,7 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     private async Task<EndToEndNode> ReadyAsync()
     {
         // Only the first node stays left out.
-        await LabWait.UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "addresses")).Stdout.Split(" answer: ").Length == 2,
+        await LabWait.UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "addresses")).Stdout.Split(" announce: ").Length == 2,
             "both other nodes can answer", Long);
         return await HolderAsync();
     }
