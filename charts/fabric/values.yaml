@@ -60,6 +60,28 @@ affinity: {}
 tolerations:
   - operator: Exists
 
+# Limits each agent to its own Node and pods, and to the fields that it needs (docs/operate/security.md).
+admissionPolicy:
+  # auto: on Kubernetes 1.30 and later.
+  enabled: auto
+  # If not empty, agents can give Services only addresses of these CIDRs. It needs Kubernetes 1.31.
+  loadBalancerCidrs: []
+
+monitoring:
+  # The labels by which your Prometheus Operator selects the PodMonitor and the PrometheusRule.
+  labels: {}
+  podMonitor:
+    enabled: false
+    interval: 30s
+  alerts:
+    enabled: false
+    # The URL at which people can browse this repository. The alerts' links to the manual begin with it.
+    manualUrl: ""
+  # A ConfigMap for Grafana's dashboard sidecar.
+  dashboard:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+
 crds:
   # Also install the kinds of ovn4nfv, Nodus and ONAP, such as ProviderNetwork.
   ovn4nfv: false

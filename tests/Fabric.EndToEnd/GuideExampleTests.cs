@@ -68,6 +68,7 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
 
         using var server = LabTraffic.Serve((await lab.RunningAsync("storage"))[0].Network!, Port, "storage");
         await AnswersAsync(machine, "172.16.33.20", "storage 172.16.33.2");
+        lab.Manual.Shell(@"kubectl wait pod/storage --for=jsonpath='{.metadata.annotations.k8s\.v1\.cni\.cncf\.io/network-status}'");
     });
 
     [SkippableFact]

@@ -54,6 +54,14 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
+    public void Every_alert_links_to_a_section_of_the_manual()
+    {
+        var (readme, alerts) = (Tree.Files.Single(file => file.Path == "README.md"), Tree.Ending("/alerts.yaml").Single());
+        foreach (var alert in alerts.Text.Split("- alert: ").Skip(1))
+            Assert.Null(Broken(readme, Assert.Single(alert.Split("runbook_url: ")[1..]).Trim()));
+    }
+
+    [Fact]
     public void Every_page_that_code_or_a_manifest_names_exists()
     {
         foreach (var file in Tree.Texts.Except(Tree.Ending(".md")).Except(Tree.Texts.Under("tests/Fabric.Tidy/")))

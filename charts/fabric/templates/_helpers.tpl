@@ -41,3 +41,27 @@
 {{- $host := trimSuffix (printf ":%s" $port) $address | trimAll "[]" }}
 {{- printf "host: %q, port: %s" (has $host (list "0.0.0.0" "::") | ternary "127.0.0.1" $host) $port }}
 {{- end }}
+
+{{/* A CEL expression: the maps at .path in the old and the new object are equal, except for the keys k for which .except holds. */}}
+{{- define "fabric.unchanged" -}}
+[dyn(object).?{{ .path }}.orValue({})].all(n, [dyn(oldObject).?{{ .path }}.orValue({})].all(o,
+n.all(k, {{ .except }} || k in o && n[k] == o[k]) && o.all(k, {{ .except }} || k in n)))
+{{- end }}
+
+{{/* The part of a ValidatingAdmissionPolicy that limits it to the agents' updates of these core resources. */}}
+{{- define "fabric.agentUpdates" -}}
+failurePolicy: Fail
+matchConstraints:
+  matchPolicy: Equivalent
+  namespaceSelector: {}
+  objectSelector: {}
+  resourceRules:
+    - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: {{ toJson . }}, scope: "*"}
+matchConditions:
+  - name: is-agent
+    expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+variables:
+  # The API server takes it from the pod to which the token is bound.
+  - name: node
+    expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+{{- end }}

@@ -14,3 +14,6 @@
 {{- if and .Values.ovs.userspaceUnderlay (eq (get $options "overlay") "gre") }}
   {{- fail "ovs.userspaceUnderlay passes only UDP tunnels: set options.overlay to vxlan or geneve" }}
 {{- end }}
+{{- if and .Values.monitoring.podMonitor.enabled (has (get $options "metrics-address") (list "" "off")) }}
+  {{- fail "monitoring.podMonitor.enabled is true, but the agents serve no metrics: set options.metrics-address" }}
+{{- end }}

@@ -15,6 +15,7 @@ public sealed class ChartTests
         agent: {podLabels: {team: net}, podAnnotations: {a: b}, updateStrategy: {type: OnDelete}}
         ovs: {enabled: true, userspaceUnderlay: true}
         crds: {ovn4nfv: true}
+        monitoring: {labels: {a: b}, podMonitor: {enabled: true}, alerts: {enabled: true, manualUrl: "https://git.example/"}, dashboard: {enabled: true}}
         """;
 
     [SkippableTheory]
@@ -52,6 +53,7 @@ public sealed class ChartTests
     [InlineData("options: {services: all}", "set apiServer.host")]
     [InlineData("options: {health-address: off}", "the kubelet's probes need it")]
     [InlineData("ovs: {userspaceUnderlay: true}", "needs ovs.enabled=true")]
+    [InlineData("{options: {metrics-address: off}, monitoring: {podMonitor: {enabled: true}}}", "serve no metrics")]
     public void A_wrong_value_is_named(string values, string message) =>
         Assert.Contains(message, Assert.Throws<LabException>(() => Render(values)).Detail, StringComparison.Ordinal);
 
@@ -70,6 +72,19 @@ public sealed class ChartTests
         Assert.Contains("""{"apiGroups":[""],"resources":["nodes"],"verbs":["patch"]}""",
             One(rendered, "ClusterRole", "fabric-node").ToJsonString(), StringComparison.Ordinal);
         Assert.Contains("""{"name":"OVERLAY_PORT","value":"6081"}""", One(rendered, "DaemonSet", "fabric-ovs").ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
+    public void The_monitoring_objects_have_the_agents_port_the_alerts_and_the_dashboard()
+    {
+        var rendered = Render(Everything);
+
+        var port = One(rendered, "DaemonSet", "fabric-node")["spec"]!["template"]!["spec"]!["containers"]![0]!["ports"]![0]!;
+        Assert.Equal($"{port["name"]}", $"{One(rendered, "PodMonitor", "fabric-node")["spec"]!["podMetricsEndpoints"]![0]!["port"]}");
+        Assert.All(One(rendered, "PrometheusRule", "fabric")["spec"]!["groups"]![0]!["rules"]!.AsArray(),
+            rule => Assert.StartsWith("https://git.example/docs/", $"{rule!["annotations"]!["runbook_url"]}", StringComparison.Ordinal));
+        Assert.Equal(File.ReadAllText(Path.Combine(HelmTool.Chart, "monitoring", "dashboard.json")),
+            $"{One(rendered, "ConfigMap", "fabric-dashboard")["data"]!["fabric.json"]}");
     }
 
     [SkippableFact]

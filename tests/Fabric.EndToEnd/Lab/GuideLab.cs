@@ -38,6 +38,7 @@ public sealed class GuideLab : KubeletServiceLab
         var manual = new Manual(Cluster);
         ServiceLab.MakeOutside(Underlay);
         manual.Run("guides/services.md", "Create a cluster without kube-proxy");
+        manual.Run("operate/security.md", "The agent's permissions");
         WaitForAgents();
         Cluster.Kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=60s");
         Underlay.Namespace.Ip("route", "replace", "192.0.2.0/24", "dev", LabUnderlay.Device, "src", ServiceLab.Outside);

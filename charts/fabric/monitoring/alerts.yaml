@@ -1,0 +1,98 @@
+# Prometheus alerting rules. Each runbook_url names the page of the manual that has the remedy.
+groups:
+  - name: fabric
+    rules:
+      - alert: FabricAgentDown
+        expr: up{job=~".*fabric-node"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The agent on {{ $labels.instance }} does not answer. Its pods keep their network, but no new pods start there."
+          runbook_url: docs/operate/troubleshooting.md#the-agent-does-not-start
+      - alert: FabricNodeNotReady
+        expr: fabric_ready == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't attach pods."
+          runbook_url: docs/operate/troubleshooting.md#a-node-is-not-ready
+      - alert: FabricOpenVSwitchDown
+        expr: fabric_switch_connected == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Open vSwitch on {{ $labels.instance }} does not answer. New connections fail there."
+          runbook_url: docs/operate/troubleshooting.md#a-node-is-not-ready
+      - alert: FabricJournalUnwritable
+        expr: fabric_journal_writable == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The journal on {{ $labels.instance }} can't be written. No new pods start there, and no history is recorded."
+          runbook_url: docs/operate/troubleshooting.md#the-disk-is-full-or-the-journal-is-damaged
+      - alert: FabricNodeUnreachable
+        expr: max without (instance, pod) (fabric_members{state="unreachable"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} nodes are unreachable."
+          runbook_url: docs/operate/troubleshooting.md#an-agent-is-unreachable
+      - alert: FabricTunnelDown
+        expr: fabric_peer_path_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The tunnel from {{ $labels.instance }} to {{ $labels.peer }} is down."
+          runbook_url: docs/operate/monitoring.md#tunnel-health-with-bfd
+      - alert: FabricFlowDrift
+        expr: increase(fabric_drift_found_total[1h]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "Another program has changed the flows on {{ $labels.instance }}."
+          runbook_url: docs/operate/troubleshooting.md#the-log-reports-repairs-or-drift
+      - alert: FabricPodAddressesLow
+        expr: sum without (state) (fabric_pool_addresses{state="used"}) / sum without (state) (fabric_pool_addresses) > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the addresses of {{ $labels.pool }}."
+          runbook_url: docs/operate/troubleshooting.md#a-node-is-not-ready
+      - alert: FabricPodCidrsLow
+        expr: |-
+          max without (instance, pod) (
+            sum without (cluster_cidr, state) (label_replace(fabric_pod_cidr_blocks{state="assigned"}, "ipv6", "true", "cluster_cidr", ".*:.*"))
+            / sum without (cluster_cidr, state) (label_replace(fabric_pod_cidr_blocks{state="total"}, "ipv6", "true", "cluster_cidr", ".*:.*"))
+          ) > 0.8
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the pod CIDRs are assigned. New nodes will soon get none."
+          runbook_url: docs/operate/nodes.md#add-pod-addresses
+      - alert: FabricVirtualIpUnannounced
+        expr: max without (instance, pod) (fabric_addresses_unanswered) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node announces {{ $value }} LoadBalancer or egress IPs."
+          runbook_url: docs/guides/load-balancer.md#troubleshooting
+      - alert: FabricConntrackNearlyFull
+        expr: fabric_conntrack_entries / (fabric_conntrack_entries_limit > 0) > 0.9
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Conntrack zone {{ $labels.zone }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full."
+          runbook_url: docs/reference/datapaths.md#the-conntrack-table
+      - alert: FabricPodsClosed
+        expr: fabric_policy_pods{state="closed"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} pods on {{ $labels.instance }} are cut off, because their policies are not known."
+          runbook_url: docs/operate/troubleshooting.md#the-api-server-or-the-cluster-store-is-down
+      - alert: FabricStreamStalled
+        expr: fabric_cluster_streams_stalled > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The agent on {{ $labels.instance }} is too old to read the cluster store."
+          runbook_url: docs/install/upgrade.md#finalize

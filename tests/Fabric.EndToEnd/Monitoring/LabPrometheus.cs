@@ -1,0 +1,67 @@
+using System.Text.Json.Nodes;
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>Debian's Prometheus with the chart's alerts. It scrapes every second, and its alerts fire without their delay.</summary>
+/// <remarks>It has its own link to each node, because a node with the userspace datapath loses its underlay with Open vSwitch.</remarks>
+internal sealed class LabPrometheus : IDisposable
+{
+    public const int MetricsPort = 9441;
+
+    private const string Address = "127.0.0.1:9090";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("fab-t-prometheus").FullName;
+    private readonly LabNamespace _namespace = LabNamespace.Create("prom");
+    private readonly AgentProcess _process;
+
+    public LabPrometheus(IEnumerable<EndToEndNode> nodes)
+    {
+        var programs = LabCommand.Run(Path.Combine(LabCheckout.Root, "scripts", "install-prometheus.sh")).Trim();
+        LabCommand.Run(Path.Combine(programs, "promtool"), "check", "rules", "--lint-fatal", Alerts);
+        File.WriteAllLines(Path.Combine(_folder, "alerts.yaml"), File.ReadLines(Alerts).Where(line => !line.TrimStart().StartsWith("for: ", StringComparison.Ordinal)));
+        File.WriteAllText(Path.Combine(_folder, "prometheus.yaml"), $$"""
+            global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
+            rule_files: [alerts.yaml]
+            scrape_configs:
+              - job_name: fabric-node
+                static_configs: [{targets: [{{string.Join(", ", nodes.Select(node => $"'{Connect(node)}:{MetricsPort}'"))}}]}]
+            """);
+        _process = AgentProcess.Start(_namespace, Path.Combine(_folder, "prometheus.log"), new Dictionary<string, string>
+        {
+            ["config.file"] = Path.Combine(_folder, "prometheus.yaml"),
+            ["storage.tsdb.path"] = Path.Combine(_folder, "data"),
+            ["web.listen-address"] = Address,
+        }, Path.Combine(programs, "prometheus"));
+    }
+
+    public static string Alerts { get; } = Path.Combine(HelmTool.Chart, "monitoring", "alerts.yaml");
+
+    /// <summary>The names of the alerts that fire.</summary>
+    public IReadOnlyList<string> Firing() => [.. Query("ALERTS").Select(series => $"{series!["metric"]!["alertname"]}")];
+
+    /// <summary>The series of an instant query. It waits for a Prometheus that is starting.</summary>
+    public JsonArray Query(string expression) => JsonNode.Parse(_namespace.Run(
+        "curl", "--silent", "--fail", "--noproxy", "*", "--retry", "25", "--retry-delay", "1", "--retry-connrefused",
+        "--data-urlencode", $"query={expression}", $"http://{Address}/api/v1/query"))!["data"]!["result"]!.AsArray();
+
+    public void Dispose()
+    {
+        _process.Dispose();
+        _namespace.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    /// <returns>The node's address on the new link.</returns>
+    private string Connect(EndToEndNode node)
+    {
+        var (link, subnet) = ($"fabt-prom{node.Lab.Index}", $"10.91.{node.Lab.Index}");
+        _namespace.Ip("link", "add", link, "type", "veth", "peer", "name", link, "netns", node.Namespace.Name);
+        foreach (var (end, host) in new[] { (_namespace, 1), (node.Namespace, 2) })
+        {
+            end.Ip("address", "add", $"{subnet}.{host}/30", "dev", link);
+            end.Ip("link", "set", link, "up");
+        }
+        return $"{subnet}.2";
+    }
+}

@@ -1,0 +1,192 @@
+using System.Text.Json.Nodes;
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.Lab;
+using Fabric.Messages;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>Two nodes that are quickly exhausted: they have the only two pod CIDRs, with 12 addresses each, and small disks.</summary>
+public sealed class MonitoringLab() : KubernetesLab(2, isStore: false, ("cluster-cidr", "10.244.0.0/27"), ("node-prefix-length", "28"), ("bfd", "on"),
+    ("metrics-address", $"0.0.0.0:{LabPrometheus.MetricsPort}"))
+{
+    internal List<SmallDisk> Disks { get; } = [];
+
+    protected override void Prepare(EndToEndNode node)
+    {
+        base.Prepare(node);
+        Disks.Add(SmallDisk.Mount(node, megabytes: 16));
+    }
+
+    protected override void Unprepare()
+    {
+        foreach (var node in Nodes)
+            node.Agent?.Kill();
+        Disks.ForEach(disk => disk.Dispose());
+    }
+}
+
+/// <summary>The chart's alerts and dashboard, with a real Prometheus and real faults.</summary>
+[Trait("Tier", "all")]
+public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<MonitoringLab>
+{
+    private static readonly TimeSpan Long = TimeSpan.FromMinutes(2);
+
+    private readonly HashSet<string> _fired = [];
+    private LabPrometheus? _prometheus;
+
+    private LabPrometheus Prometheus => _prometheus!;
+
+    // One test, because the last two faults can't be undone.
+    [SkippableFact]
+    public Task Each_alert_fires_on_its_fault_and_each_panel_has_data() => lab.TestAsync(async () =>
+    {
+        using var prometheus = _prometheus = new LabPrometheus(lab.Nodes);
+        MustFire("FabricPodCidrsLow");
+        (await FabricTool.RunAsync(lab.First, "cidr", "add", "10.245.0.0/16")).MustEndWith(0);
+        MustBeQuiet();
+
+        await ExhaustResourcesAsync();
+        await BreakNodesAsync();
+        await WithPoliciesAsync();
+        LeaveAnAddressUnannounced();
+
+        lab.First.Ovs.Ofctl("-O", "OpenFlow15", "add-flow", EndToEndNode.BridgeName, "table=110,priority=999,ip,nw_dst=192.0.2.1,actions=drop");
+        MustFire("FabricFlowDrift");
+        await AppendUnknownEventAsync();
+        MustFire("FabricStreamStalled");
+
+        var alerts = KubernetesApi.Manifest.Read(await File.ReadAllTextAsync(LabPrometheus.Alerts)).Single()["groups"]![0]!["rules"]!.AsArray();
+        Assert.Equal(alerts.Select(rule => $"{rule!["alert"]}").Order(StringComparer.Ordinal), _fired.Order(StringComparer.Ordinal));
+    });
+
+    private async Task ExhaustResourcesAsync()
+    {
+        var pods = new List<Pod>();
+        try
+        {
+            while (pods.Count < 11)
+                pods.Add(await lab.First.AddPodAsync());
+            MustFire("FabricPodAddressesLow");
+
+            lab.First.Ovs.Appctl("dpctl/ct-set-limits", "zone=4011,limit=1");
+            MustFire("FabricConntrackNearlyFull", meanwhile: () => pods[0].Pings(pods[1].Address));
+            lab.First.Ovs.Appctl("dpctl/ct-del-limits", "zone=4011");
+
+            // The agent notices a full disk when it writes.
+            lab.Disks[0].Fill();
+            foreach (var pod in pods)
+                (await pod.DelAsync()).MustSucceed();
+            MustFire("FabricJournalUnwritable");
+            lab.Disks[0].Free();
+        }
+        finally
+        {
+            pods.ForEach(pod => pod.Dispose());
+        }
+        MustBeQuiet();
+    }
+
+    private async Task BreakNodesAsync()
+    {
+        lab.Second.Agent!.Kill();
+        MustFire("FabricAgentDown");
+        MustFire("FabricNodeUnreachable");
+        await lab.Second.StartAsync();
+        MustBeQuiet();
+
+        lab.Second.Ovs.KillVswitchd();
+        MustFire("FabricOpenVSwitchDown");
+        MustFire("FabricNodeNotReady");
+        lab.Second.Ovs.StartVswitchd();
+        MustBeQuiet();
+
+        lab.Underlay.SetConnected(lab.Second.Lab, connected: false);
+        MustFire("FabricTunnelDown");
+        lab.Underlay.SetConnected(lab.Second.Lab, connected: true);
+        MustBeQuiet();
+    }
+
+    private async Task WithPoliciesAsync()
+    {
+        lab.Server.Apply("""
+            apiVersion: networking.k8s.io/v1
+            kind: NetworkPolicy
+            metadata: {name: isolate, namespace: default}
+            spec: {podSelector: {}}
+            """);
+        await LabWait.UntilAsync(async () => (await lab.First.StateAsync()).Policies.AnyExist, "the policy is known", Long);
+        lab.Way.SetDown(true);
+        await lab.First.CrashAndRestartAsync();
+        using var pod = lab.First.NewPod();
+        pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME=late;K8S_POD_UID={(await lab.PutPodAsync(lab.First, "late")).Metadata.Uid}";
+        await pod.AddAsync();
+        MustFire("FabricPodsClosed");
+        lab.Way.SetDown(false);
+        MustBeQuiet();
+
+        var dashboard = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(HelmTool.Chart, "monitoring", "dashboard.json")))!;
+        foreach (var target in dashboard["panels"]!.AsArray().SelectMany(panel => panel!["targets"]!.AsArray()))
+        {
+            var query = $"{target!["expr"]}".Replace("$instance", ".*", StringComparison.Ordinal).Replace("$__rate_interval", "10m", StringComparison.Ordinal);
+            LabWait.Until(() => Prometheus.Query(query).Count > 0, $"{query} has data", Long);
+        }
+    }
+
+    private void LeaveAnAddressUnannounced()
+    {
+        PutPool("nodeSelector: {matchLabels: {edge: none}}");
+        lab.Server.Apply("""
+            apiVersion: v1
+            kind: Service
+            metadata: {name: shop, namespace: default}
+            spec: {type: LoadBalancer, ports: [{port: 80}]}
+            """);
+        MustFire("FabricVirtualIpUnannounced");
+        PutPool("priority: 0");
+        MustBeQuiet();
+
+        void PutPool(string field) => lab.Server.Apply($$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: AddressPool
+            metadata: {name: public}
+            spec: {addresses: [10.90.0.100], {{field}} }
+            """);
+    }
+
+    private async Task AppendUnknownEventAsync()
+    {
+        await using var store = SqliteClusterStore.Open(lab.First.Options["cluster-store"]["sqlite:".Length..], "default", TimeProvider.System);
+        var stream = PersistenceId.Parse("podcidr/default");
+        var last = (await store.ReadHeadAsync(stream, default)).LastSequenceNr;
+        var unknown = new EventEnvelope
+        {
+            Stream = stream, SequenceNr = last + 1, CommitId = new CommitId("newer", 1, 1), Hlc = default, WallTime = TimeProvider.System.GetUtcNow(),
+            Manifest = "pod-cidr-borrowed/1", Correlation = CorrelationId.None, Crc32C = 0, Payload = "{}"u8.ToArray(),
+        };
+        await store.AppendAsync(new Append(stream, last, [unknown.Sealed()], Durability.Synced, []), default);
+    }
+
+    private void MustFire(string alert, Action? meanwhile = null)
+    {
+        LabWait.Until(() =>
+        {
+            meanwhile?.Invoke();
+            return Prometheus.Firing().Contains(alert);
+        }, $"{alert} fires", Long);
+        _fired.Add(alert);
+    }
+
+    private void MustBeQuiet()
+    {
+        try
+        {
+            LabWait.Until(() => Prometheus.Firing().Count == 0, "no alert fires", Long);
+        }
+        catch (LabException e)
+        {
+            throw new EndToEndException($"on a healthy cluster, these alerts fire: {string.Join(", ", Prometheus.Firing())}", e);
+        }
+    }
+}
