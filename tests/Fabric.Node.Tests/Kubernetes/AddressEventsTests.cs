@@ -79,7 +79,7 @@ public sealed class AddressEventsTests
         world.Place("node-a", "it is new", "192.0.2.1");
         await world.PassAsync(30);
         Assert.Single(await world.EventsAsync());
-        Assert.Contains(world.Api.Lines, l => l.Contains("it is tried again", StringComparison.Ordinal));
+        Assert.Contains(world.Api.Lines, l => l.Contains("are tried again", StringComparison.Ordinal));
     });
 
     private static void Play(Func<World, Task> test) => SimulatedLoop.Run(async time =>
