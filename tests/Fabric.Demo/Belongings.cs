@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Fabric.Lab;
 
@@ -34,9 +33,9 @@ internal static class Belongings
     {
         var pids = Processes();
         foreach (var pid in pids)
-            Kill(pid);
-        if (!SpinWait.SpinUntil(() => pids.TrueForAll(p => !IsAlive(p)), EndWithin))
-            throw new DemoException($"processes {string.Join(", ", pids.Where(IsAlive))} do not end");
+            LabProcess.Kill(pid);
+        if (!SpinWait.SpinUntil(() => pids.TrueForAll(p => !LabProcess.IsAlive(p)), EndWithin))
+            throw new DemoException($"processes {string.Join(", ", pids.Where(LabProcess.IsAlive))} do not end");
         var namespaces = Namespaces();
         // Pods before nodes: the node's end of a pod's link goes with the pod's.
         foreach (var name in namespaces.OrderByDescending(n => n.Length))
@@ -50,21 +49,6 @@ internal static class Belongings
     public static List<string> Namespaces() => Directory.Exists(Places.NamespaceFolder)
         ? [.. Directory.GetFiles(Places.NamespaceFolder, Places.Prefix + "*").Select(f => Path.GetFileName(f))]
         : [];
-
-    /// <summary>True while the process runs; a zombie does not.</summary>
-    public static bool IsAlive(int pid)
-    {
-        try
-        {
-            // proc(5): "pid (comm) state …"; comm may hold parentheses itself.
-            var stat = File.ReadAllText($"/proc/{pid}/stat");
-            return stat[stat.LastIndexOf(')') + 2] is not ('Z' or 'X');
-        }
-        catch (IOException)
-        {
-            return false;
-        }
-    }
 
     private static List<int> Processes()
     {
@@ -90,19 +74,6 @@ internal static class Belongings
         {
             // It ended while we looked.
             return false;
-        }
-    }
-
-    private static void Kill(int pid)
-    {
-        try
-        {
-            using var process = Process.GetProcessById(pid);
-            process.Kill();
-        }
-        catch (Exception e) when (e is ArgumentException or InvalidOperationException)
-        {
-            // It ended by itself in between.
         }
     }
 }

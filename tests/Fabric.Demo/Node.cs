@@ -90,7 +90,7 @@ internal sealed class Node
     {
         var pid = int.Parse(File.ReadAllText(VswitchdPidFile), NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture);
         LabCommand.Run("ovs-appctl", "-t", Path.Combine(Switch, "ovs-vswitchd.ctl"), "exit");
-        await Wait.UntilAsync(() => !Belongings.IsAlive(pid), $"ovs-vswitchd {pid} has ended", EndWithin, cancellationToken);
+        await Wait.UntilAsync(() => !LabProcess.IsAlive(pid), $"ovs-vswitchd {pid} has ended", EndWithin, cancellationToken);
     }
 
     /// <summary>Starts the agent in a session of its own, so that Ctrl-C reaches the demo only.</summary>

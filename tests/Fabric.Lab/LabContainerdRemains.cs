@@ -29,8 +29,8 @@ internal static class LabContainerdRemains
         {
             // The shim is the parent of its containers' processes, and would become none's if it went first.
             foreach (var child in ChildrenOf(shim))
-                LabDaemon.KillProcess(child);
-            LabDaemon.KillProcess(shim);
+                LabProcess.Kill(child);
+            LabProcess.Kill(shim);
         }
         LabWait.Until(() => !Shims(folder).Any(), $"the shims of {folder} are gone");
         RemoveShimSockets(folder);
@@ -42,7 +42,7 @@ internal static class LabContainerdRemains
     /// <summary>The shims that are there, by pid.</summary>
     internal static IEnumerable<int> Shims(string folder) => Processes().Where(pid =>
         Read(pid, "cmdline") is { } line && line.Contains("containerd-shim", StringComparison.Ordinal)
-        && line.Contains(folder + "/", StringComparison.Ordinal) && LabDaemon.IsAlive(pid));
+        && line.Contains(folder + "/", StringComparison.Ordinal) && LabProcess.IsAlive(pid));
 
     /// <summary>Mounts inside the folder, the innermost first.</summary>
     internal static IEnumerable<string> MountsUnder(string folder) => File.ReadLines("/proc/self/mountinfo")

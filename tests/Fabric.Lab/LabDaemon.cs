@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 
 namespace Fabric.Lab;
@@ -19,7 +18,7 @@ internal sealed class LabDaemon(string program, string folder, Func<IReadOnlyLis
     /// <summary>Starts the daemon. With <c>--detach</c> its parent returns only once it serves its sockets.</summary>
     internal void Start(LabNamespace network, IReadOnlyDictionary<string, string> environment)
     {
-        if (Pid is { } running && IsAlive(running))
+        if (Pid is { } running && LabProcess.IsAlive(running))
             throw new InvalidOperationException($"{program} already runs as {running}.");
 
         var arguments = new List<string> { program };
@@ -38,7 +37,7 @@ internal sealed class LabDaemon(string program, string folder, Func<IReadOnlyLis
     {
         if (Pid is not { } pid)
             return;
-        if (IsAlive(pid))
+        if (LabProcess.IsAlive(pid))
             LabCommand.Run("ovs-appctl", "-t", ControlSocket, "exit");
         WaitUntilGone(pid);
     }
@@ -48,31 +47,14 @@ internal sealed class LabDaemon(string program, string folder, Func<IReadOnlyLis
     {
         if (Pid is not { } pid)
             return;
-        KillProcess(pid);
+        LabProcess.Kill(pid);
         WaitUntilGone(pid);
     }
 
     private void WaitUntilGone(int pid)
     {
-        LabWait.Until(() => !IsAlive(pid), $"{program} {pid} is gone");
+        LabWait.Until(() => !LabProcess.IsAlive(pid), $"{program} {pid} is gone");
         Pid = null;
-    }
-
-    /// <summary>
-    /// True while the process runs; a zombie no longer does, whether or not its parent ever reaps it.
-    /// </summary>
-    internal static bool IsAlive(int pid)
-    {
-        try
-        {
-            // proc(5): "pid (comm) state …"; comm may itself hold parentheses, so look behind the last one.
-            var stat = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/stat"));
-            return stat[stat.LastIndexOf(')') + 2] is not ('Z' or 'X');
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
     }
 
     /// <summary>Kills the daemon of a lab whose own process died, if the pid still belongs to that daemon.</summary>
@@ -85,24 +67,11 @@ internal sealed class LabDaemon(string program, string folder, Func<IReadOnlyLis
                 return;
             var commandLine = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{pid}/cmdline"));
             if (commandLine.Contains(folder, StringComparison.Ordinal))
-                KillProcess(pid);
+                LabProcess.Kill(pid);
         }
         catch (IOException)
         {
             // The pid file or the process vanished in between: nothing is left over.
-        }
-    }
-
-    internal static void KillProcess(int pid)
-    {
-        try
-        {
-            using var process = Process.GetProcessById(pid);
-            process.Kill();
-        }
-        catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
-        {
-            // It exited by itself between the decision and the signal.
         }
     }
 }
