@@ -63,17 +63,19 @@ internal static class FlowChangeBenchmark
         var running = Task.WhenAll(fold.RunAsync(stop.Token), reconciler.RunAsync(stop.Token));
         await host.AskAsync(Fabric.Entities.Bridge.Id("br-fabric"), new Fabric.Entities.Bridge.Command.Configure(Configuration()), Context());
         await reconciler.AuditAsync(default);
-        await fold.WhenFoldedAsync(journal.LastOrdering, default);
+        // The bridge's own flows are recorded after the audit. A round would take their event for its own, and every later round be one behind.
+        await recorded.Task;
         for (var round = -20; round < rounds; round++)
         {
             (flows, recorded) = (fold.State.Flows.Programmed.Count, new());
+            var before = journal.LastOrdering;
             await host.AskAsync(Tunnel.Id(PeerOf(round)), new Tunnel.Command.Open(TunnelOf(round)), Context());
             var committed = TimeProvider.System.GetUtcNow();
             await recorded.Task;
             var least = await raw.ChangeFlowAsync(5_000 + round);
             if (round < 0)
                 continue;
-            mine.Add(await LastConfirmedAsync(journal) - committed);
+            mine.Add(await ConfirmedAfterAsync(journal, before) - committed);
             theirs.Add(least);
         }
         await stop.CancelAsync();
@@ -87,14 +89,14 @@ internal static class FlowChangeBenchmark
         }
     }
 
-    private static async Task<DateTimeOffset> LastConfirmedAsync(SqliteNodeJournal journal)
+    private static async Task<DateTimeOffset> ConfirmedAfterAsync(SqliteNodeJournal journal, long ordering)
     {
-        await foreach (var e in journal.ReadAllAsync(journal.LastOrdering, default))
+        await foreach (var e in journal.ReadAllAsync(ordering + 1, default))
         {
             if (NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) && decoded is FlowEvent.FlowsChanged changed)
                 return changed.ConfirmedAt;
         }
-        throw new InvalidOperationException("the last event of the journal is not the change of flows");
+        throw new InvalidOperationException($"the journal has no change of flows after event {ordering}");
     }
 
     private static AskContext Context() => new(CorrelationId.None, AskWithin);

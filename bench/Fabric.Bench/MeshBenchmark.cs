@@ -17,7 +17,8 @@ internal static class MeshBenchmark
 
     public static async Task RunAsync(Results results)
     {
-        using var fabric = new FabricNode();
+        // The peers have no agents. A leader that listens for them would shorten their leases after 10 s.
+        using var fabric = new FabricNode(build: null, "--remoting-address", "off");
         fabric.StartAgent();
         var before = Flows(fabric).Length;
         var peers = new MadeUpPeers(Peers);
