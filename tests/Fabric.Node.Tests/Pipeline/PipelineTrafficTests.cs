@@ -4,7 +4,7 @@ using Fabric.Lab;
 
 namespace Fabric.Node.Tests.Pipeline;
 
-/// <summary>Real traffic through the pipeline and the host beside it: journeys of docs/ovs-pipeline.md.</summary>
+/// <summary>Real traffic through the pipeline and the host beside it: the packet paths of docs/ovs-pipeline.md.</summary>
 public sealed class PipelineTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>
 {
     [SkippableTheory]
