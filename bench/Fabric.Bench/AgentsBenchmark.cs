@@ -12,11 +12,13 @@ internal static class AgentsBenchmark
 {
     /// <summary>
     /// Each of so many that start together makes a connection to every other agent, on the processors of one machine. If that takes longer than a
-    /// heartbeat may be late, they take each other for dead; with two processors that happens at 80 agents.
+    /// heartbeat may be late, they take each other for dead; with two processors that happens at 50 to 80 agents.
     /// </summary>
     private const int Together = 10;
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(2);
 
     public static async Task RunAsync(Results results)
     {
@@ -40,7 +42,12 @@ internal static class AgentsBenchmark
                 agents.Add(await OpenAsync($"node-{agents.Count}", store, stop.Token));
                 running.Add(agents[^1].RunAsync(stop.Token));
             }
-            await WaitUntilOneAsync(agents);
+            if (await WaitUntilOneAsync(agents))
+                continue;
+            Results.Progress($"{count} agents: skipped, because this machine is too slow to let them join within {JoinTimeout.TotalMinutes:0} min");
+            await stop.CancelAsync();
+            await Task.WhenAll(running);
+            return;
         }
         var what = $"{count} agents";
         Add(results, $"{what}: start of the last {Math.Min(count, Together)} until all see all", "s", joining.Elapsed.TotalSeconds);
@@ -65,11 +72,13 @@ internal static class AgentsBenchmark
         return new AgentCluster(options, store, certificates, TimeProvider.System, static _ => { });
     }
 
-    private static async Task WaitUntilOneAsync(List<AgentCluster> agents)
+    private static async Task<bool> WaitUntilOneAsync(List<AgentCluster> agents)
     {
-        var told = Stopwatch.StartNew();
+        var (waited, told) = (Stopwatch.StartNew(), Stopwatch.StartNew());
         while (!agents.TrueForAll(a => a.Members.Count(m => m is { Status: "up", IsReachable: true }) == agents.Count))
         {
+            if (waited.Elapsed > JoinTimeout)
+                return false;
             if (told.Elapsed > TimeSpan.FromSeconds(10))
             {
                 Results.Progress($"  {agents.Count(a => a.Status.IsUp)} of {agents.Count} agents are up");
@@ -77,6 +86,7 @@ internal static class AgentsBenchmark
             }
             await Task.Delay(TimeSpan.FromMilliseconds(100));
         }
+        return true;
     }
 
     private static long Resident()

@@ -63,6 +63,8 @@ internal static partial class KernelCountsBenchmark
         Count("pod to pod", address, MadeUpServices.Port);
         var clusterIp = services.Make(0, address);
         LabWait.Until(() => node.Node.Ovs.Ofctl("dump-flows", "br-fabric").Contains($"={clusterIp},", StringComparison.Ordinal), "the Service is served", s_deadline);
+        // The datapath's flows of the first connection would still send the Service's packets to the host, until they are revalidated.
+        node.Node.Ovs.Appctl("revalidator/purge");
         Count("Service by Fabric", clusterIp, 80);
         // The agent does not know this Service, so its packets go to the host, as all do with --services off.
         using var proxy = new LabKubeProxy(node.Node, KubeProxyMode.Nftables) { ClusterCidrs = ("10.128.0.0/9", "fd00:10:244::/48") };

@@ -59,7 +59,9 @@ internal static class ScaleBenchmark
     {
         // The holder of the singletons sees every lease, so it is not among those that are looked at.
         var before = watching.ToDictionary(n => n, n => (Bytes: n.Store.EventBytes + n.Store.LeaseBytes, n.Store.Calls));
-        loop.RunFor(TimeSpan.FromSeconds(60));
+        // In one piece, the lease renewals of 5,000 nodes exceed the number of steps that the loop takes for a livelock.
+        for (var second = 0; second < 60; second++)
+            loop.RunFor(TimeSpan.FromSeconds(1));
         var others = watching.Where(n => !n.IsHolder).ToList();
         Add(results, $"{nodes:n0} nodes at rest: bytes read by each in a minute", "kB",
             others.Average(n => n.Store.EventBytes + n.Store.LeaseBytes - before[n].Bytes) / 1e3);
