@@ -14,11 +14,12 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
     {
         var explain = new Command("explain", "Shows the events that led to a flow, an interface, an address or a drop, the newest first.")
         {
-            Subcommand("flow", "COOKIE|MATCH", "Shows why a flow is on the bridge. Name it by its cookie, by parts of its match, or by a line of a dump.", FlowAsync,
+            Subcommand("flow", ("COOKIE|MATCH", "The flow's cookie, parts of its match, or a line of a dump"), "Shows why a flow is on the bridge.", FlowAsync,
                 "fabric explain flow ip,nw_dst=10.244.1.3", "fabric explain flow 0xf300a1b2c3d4e5f6 --at 02:55"),
-            Subcommand("port", "POD|ID|IF", "Shows the events that created or changed a pod's interface. Name the pod, the container's id, or the interface on the host.",
+            Subcommand("port", ("POD|ID|IF", "A pod (NAMESPACE/NAME), a container's id, or an interface on the host"),
+                "Shows the events that created or changed a pod's interface.",
                 PortAsync, "fabric explain port default/web-0", "fabric explain port fab4f1d3f3b0c5e --at -10m"),
-            Subcommand("ip", "ADDRESS", "Shows the owner of an address (a pod, a Service or a node), and since when.", AddressAsync,
+            Subcommand("ip", ("ADDRESS", "An IPv4 or IPv6 address"), "Shows the owner of an address (a pod, a Service or a node), and since when.", AddressAsync,
                 "fabric explain ip 10.244.1.3"),
         };
         var drop = TraceCommand.MakeExplainDrop(common);
@@ -27,10 +28,10 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
         return explain;
     }
 
-    private Command Subcommand(string name, string argument, string promise,
+    private Command Subcommand(string name, (string Name, string Description) argument, string promise,
         Func<string, ParseResult, CancellationToken, Task<int>> run, params string[] examples)
     {
-        var asked = new Argument<string>("what") { HelpName = argument };
+        var asked = new Argument<string>("what") { HelpName = argument.Name, Description = argument.Description };
         var command = new Command(name, promise) { asked };
         _question.AddTo(command, hasMoment: true);
         command.SetAction((parsed, cancellationToken) => run(parsed.GetValue(asked)!, parsed, cancellationToken));

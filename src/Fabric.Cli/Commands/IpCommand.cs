@@ -10,7 +10,7 @@ internal static class IpCommand
     public static Command Make(CommonOptions common, Action<Command, string[]> example)
     {
         var question = new PastQuestion(common);
-        var asked = new Argument<string>("address") { HelpName = "ADDRESS" };
+        var asked = new Argument<string>("address") { HelpName = "ADDRESS", Description = "An address of this node's pod CIDRs" };
         var history = new Command("history", "Lists the pods that have had one of this node's addresses, when, and why each released it.") { asked };
         question.AddTo(history, hasMoment: false);
         history.SetAction(async (parsed, cancellationToken) =>

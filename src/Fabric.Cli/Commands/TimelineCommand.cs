@@ -8,7 +8,10 @@ namespace Fabric.Cli;
 internal sealed class TimelineCommand(CommonOptions common)
 {
     private readonly PastQuestion _question = new(common);
-    private readonly Argument<string?> _pod = new("pod") { HelpName = "POD|ID", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Argument<string?> _pod = new("pod")
+    {
+        HelpName = "POD|ID", Description = "A pod (NAMESPACE/NAME), or a container's id", Arity = ArgumentArity.ZeroOrOne,
+    };
     private readonly Option<string?> _correlation = new("--correlation")
     {
         Description = "Show one request. Its id is in the details of a CNI error",
