@@ -9,10 +9,10 @@ imagePullSecrets: []
 # Any option of the agent (docs/reference/options.md), except the paths that the DaemonSet mounts.
 options:
   cluster-store: "kubernetes:?namespace=fabric-system"
-  pod-cidr-source: kubernetes
-  # These must equal kube-controller-manager's --cluster-cidr and kube-apiserver's --service-cluster-ip-range.
-  cluster-cidr: 10.244.0.0/16
-  service-cidr: 10.96.0.0/12
+  # auto works where the control plane runs as pods, as with kubeadm, kind and RKE2, and on k3s.
+  pod-cidr-source: auto
+  cluster-cidr: auto
+  service-cidr: auto
   journal-retention: 7d
   journal-size: 512MiB
   metrics-address: 0.0.0.0:9441

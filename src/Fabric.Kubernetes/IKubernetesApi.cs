@@ -11,23 +11,8 @@ namespace Fabric.Kubernetes;
 /// </para>
 /// <para>The contract is KubernetesApiContract in the tests; it runs against a real API server too.</para>
 /// </remarks>
-public interface IKubernetesApi
+public interface IKubernetesApi : IKubernetesReader
 {
-    /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>: there is no such object.</exception>
-    Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
-        where T : class, IApiObject;
-
-    /// <summary>One page of the objects, in the order of namespace and name.</summary>
-    /// <param name="limit">The most objects on a page; 0: all.</param>
-    /// <param name="continueFrom">Null: the first page.</param>
-    /// <param name="resourceVersion">
-    /// Null: the newest state, from the storage. "0": whatever the server has cached, which is cheap and may be old.
-    /// </param>
-    /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: begin again with the first page.</exception>
-    Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion,
-        CancellationToken cancellationToken)
-        where T : class, IApiObject;
-
     /// <param name="made">The new object. Its metadata has the name, and no resourceVersion.</param>
     /// <returns>The object as it is stored.</returns>
     Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)

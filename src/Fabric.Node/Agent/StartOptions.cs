@@ -8,7 +8,7 @@ using Fabric.Node.Services;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>The options with which the agent starts: those given, and k-vswitch's settings for those that nobody has set.</summary>
+/// <summary>The options with which the agent starts: those given, and those that come from the cluster.</summary>
 internal static class StartOptions
 {
     /// <param name="errors">Gets a sentence for each mistake. The answer is null then.</param>
@@ -29,9 +29,19 @@ internal static class StartOptions
     private static async Task<NodeOptions?> ReadAsync(RawOptions raw, KnownApiServers servers, ICollection<string> errors, string hostName,
         Action<string> report, TimeProvider time, CancellationToken cancellationToken)
     {
-        if (NodeOptionsCheck.VSwitchPlace(raw) is not { } place)
+        var (detects, followsVSwitch) = (DetectedOptions.WantedBy(raw).Any(), raw.Text("k-vswitch-peers") == "on");
+        using var api = (detects || followsVSwitch) && NodeOptionsCheck.KubernetesOf(raw) is { } place ? Open(servers.Behind(place), time) : null;
+        var fault = detects && api is not null ? await new DetectedOptions(raw, report).ApplyAsync(api, time, cancellationToken) : null;
+        if (DetectedOptions.WantedBy(raw).ToList() is { Count: > 0 } undetected)
+        {
+            if (fault is not null)
+                throw new AgentException($"the first start needs the Kubernetes API to detect {string.Join(", ", undetected)}: {fault}");
+            var reason = api is null ? "that needs the Kubernetes API (--kubernetes)" : "the cluster does not publish it";
+            undetected.ForEach(name => errors.Add($"{raw.Source(name)} is auto, but {reason}: {ClusterCidrDetector.RemedyFor(name)}"));
+            return null;
+        }
+        if (api is null || !followsVSwitch)
             return new NodeOptionsCheck(raw, errors).Run(hostName);
-        using var api = Open(servers.Behind(place), time);
         var reader = new VSwitchSettingsReader(api, raw.Text("state-dir")!, report);
         var settings = await reader.ReadAsync(cancellationToken);
         // An agent that ran here before began without them, and a restart must not need the API.

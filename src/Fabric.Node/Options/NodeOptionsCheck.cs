@@ -93,12 +93,12 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         return errors.Count == 0 ? options : null;
     }
 
-    /// <summary>The Kubernetes API in which k-vswitch's settings are; null if the options do not ask for them, or are wrong.</summary>
-    public static KubernetesPlace? VSwitchPlace(RawOptions raw)
+    /// <summary>The Kubernetes API that other options may come from; null if there is none, or its options are wrong.</summary>
+    public static KubernetesPlace? KubernetesOf(RawOptions raw)
     {
         var errors = new List<string>();
         var check = new NodeOptionsCheck(raw, errors);
-        var place = raw.Text("k-vswitch-peers") == "on" ? check.Kubernetes(check.ClusterStore()) : null;
+        var place = check.Kubernetes(check.ClusterStore());
         return errors.Count == 0 ? place : null;
     }
 

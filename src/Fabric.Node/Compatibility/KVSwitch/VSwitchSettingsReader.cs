@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Node.Base;
 
@@ -16,7 +15,8 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
     private const string Namespace = "kube-system";
     private const string Name = "k-vswitch";
 
-    private string File => Path.Combine(stateDir, "k-vswitch.json");
+    private readonly RememberedValue<ImmutableArray<VSwitchSettings>> _last = new(
+        Path.Combine(stateDir, "k-vswitch.json"), VSwitchSettingsJson.Default.ImmutableArrayVSwitchSettings, "k-vswitch's settings", report);
 
     /// <returns>Empty if k-vswitch has none. Null if the API does not answer, and did not at any earlier start either.</returns>
     public async Task<ImmutableArray<VSwitchSettings>?> ReadAsync(CancellationToken cancellationToken)
@@ -36,34 +36,9 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
     }
 
     /// <summary>Keeps the settings for a start without the API.</summary>
-    public void Remember(ImmutableArray<VSwitchSettings> settings)
-    {
-        var content = JsonSerializer.SerializeToUtf8Bytes(settings, VSwitchSettingsJson.Default.ImmutableArrayVSwitchSettings);
-        try
-        {
-            Directory.CreateDirectory(stateDir, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            if (!AtomicFile.Is(File, content, AtomicFile.Private))
-                AtomicFile.Write(File, content, AtomicFile.Private);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            report($"k-vswitch's settings can't be kept for a start without the Kubernetes API: {e.Message}");
-        }
-    }
+    public void Remember(ImmutableArray<VSwitchSettings> settings) => _last.Write(settings);
 
-    private ImmutableArray<VSwitchSettings>? Last()
-    {
-        try
-        {
-            return System.IO.File.Exists(File)
-                ? JsonSerializer.Deserialize(System.IO.File.ReadAllBytes(File), VSwitchSettingsJson.Default.ImmutableArrayVSwitchSettings)
-                : null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return null;
-        }
-    }
+    private ImmutableArray<VSwitchSettings>? Last() => _last.TryRead(out var settings) ? settings : null;
 
     private async Task<VSwitchSettings?> ConfigMapAsync(CancellationToken cancellationToken)
     {

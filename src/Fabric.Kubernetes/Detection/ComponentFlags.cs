@@ -1,0 +1,42 @@
+using System.Text.Json;
+
+namespace Fabric.Kubernetes;
+
+/// <summary>The command line of a control plane component.</summary>
+/// <param name="source">The object that has it, for messages.</param>
+internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
+{
+    public string Source { get; } = source;
+
+    /// <summary>Some distributions wrap the command in <c>sh -c</c>, so arguments are split at white space.</summary>
+    public static ComponentFlags Of(ControlPlanePod pod) => new($"Pod {ObjectKey.Of(pod)}",
+    [
+        .. (pod.Spec?.Containers ?? []).SelectMany(c => (c.Command ?? []).Concat(c.Args ?? []))
+            .SelectMany(argument => argument.Split([' ', '\t', '\n', '"', '\''], StringSplitOptions.RemoveEmptyEntries)),
+    ]);
+
+    /// <returns>Null unless the node runs a k3s server, which publishes its arguments and its configuration file in an annotation.</returns>
+    public static ComponentFlags? OfK3sServer(NodeObject node)
+    {
+        try
+        {
+            return node.Metadata.Annotations?.GetValueOrDefault("k3s.io/node-args") is { } text
+                && JsonSerializer.Deserialize(text, DetectionJson.Default.StringArray) is ["server", ..] words
+                ? new ComponentFlags($"the k3s server on Node {node.Metadata.Name}", [.. words.OfType<string>()])
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The values of <c>--NAME=VALUE</c> and <c>--NAME VALUE</c>, separated by commas; null if there are none.</summary>
+    public string? this[string name] => string.Join(',', words.Select((word, i) =>
+        word.StartsWith($"--{name}=", StringComparison.Ordinal) ? word[(name.Length + 3)..]
+        : word == $"--{name}" ? words.ElementAtOrDefault(i + 1)
+        : null).Where(value => value is { Length: > 0 })) is { Length: > 0 } values ? values : null;
+
+    /// <summary>A boolean flag takes its value only after an equals sign, and is true without one.</summary>
+    public bool IsOn(string name) => words.LastOrDefault(word => word.Split('=')[0] == $"--{name}")?.Split('=') is [_] or [_, "true" or "True" or "1"];
+}

@@ -1,0 +1,20 @@
+namespace Fabric.Kubernetes;
+
+/// <summary>The reading part of <see cref="IKubernetesApi"/>, which the command line has through kubectl.</summary>
+public interface IKubernetesReader
+{
+    /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>: there is no such object.</exception>
+    Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
+        where T : class, IApiObject;
+
+    /// <summary>One page of the objects, in the order of namespace and name.</summary>
+    /// <param name="limit">The most objects on a page; 0: all.</param>
+    /// <param name="continueFrom">Null: the first page.</param>
+    /// <param name="resourceVersion">
+    /// Null: the newest state, from the storage. "0": whatever the server has cached, which is cheap and may be old.
+    /// </param>
+    /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: begin again with the first page.</exception>
+    Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion,
+        CancellationToken cancellationToken)
+        where T : class, IApiObject;
+}
