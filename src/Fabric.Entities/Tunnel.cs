@@ -62,9 +62,9 @@ public sealed class Tunnel : IEntity<Tunnel.State>
     public IEnumerable<Effect> Resume(State state) =>
         state.Open is { } open ? React(state, open) : [];
 
-    // Records compare immutable arrays by reference, so the sequences are compared.
-    private static bool Same(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>
+    /// <summary>Compares by value. The records themselves compare their arrays by reference.</summary>
+    public static bool Same(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>
         left is not null && left.Peer == right.Peer && left.PeerUid == right.PeerUid && left.Key == right.Key && left.RoutedVni == right.RoutedVni
         && left.Vteps.SequenceEqual(right.Vteps) && left.PodCidrs.SequenceEqual(right.PodCidrs)
-        && (left.Addresses ?? []).SequenceEqual(right.Addresses ?? []);
+        && (left.Addresses ?? []).SequenceEqual(right.Addresses ?? []) && (left.VtepMacs ?? []).SequenceEqual(right.VtepMacs ?? []);
 }

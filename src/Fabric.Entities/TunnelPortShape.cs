@@ -24,6 +24,8 @@ public static class TunnelPortShape
         var options = ImmutableSortedDictionary<string, string>.Empty.Add("remote_ip", "flow").Add("key", "flow");
         if (bridge.SetsTunnelSource)
             options = options.Add("local_ip", "flow");
+        if (bridge.HasTunnelChecksums)
+            options = options.Add("csum", "true");
         // The outer packet would inherit the inner one's mark, and the host would masquerade or route it by that.
         if (DatapathTypes.IsKernel(bridge.DatapathType))
             options = options.Add("egress_pkt_mark", "0");

@@ -15,5 +15,5 @@ public interface IPeerTransport
 public sealed class TunnelTransport : IPeerTransport
 {
     public ImmutableArray<Flow> FlowsOf(NetworkParameters network, TunnelEvent.TunnelOpened peer, ulong causeSet) =>
-        PeerFlows.For(network, new Peer { Vteps = peer.Vteps, PodCidrs = peer.PodCidrs, Key = peer.Key, CauseSet = causeSet });
+        PeerFlows.For(network, new Peer { Vteps = peer.Vteps, PodCidrs = peer.PodCidrs, Key = peer.Key, VtepMacs = peer.VtepMacs, CauseSet = causeSet });
 }

@@ -20,6 +20,14 @@ public static class PeerFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
+        // Each of the kernel's VXLAN devices carries only the pods of its own IP family.
+        if (peer is { VtepMacs: { } macs, Vteps.Length: > 1 })
+        {
+            return [.. peer.Vteps.Zip(macs).SelectMany(device => For(network, peer with
+            {
+                Vteps = [device.First], VtepMacs = [device.Second], PodCidrs = [.. peer.PodCidrs.Where(block => block.IsV6 == device.First.IsV6)],
+            })).OrderBy(flow => flow.Table)];
+        }
         var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
         var key = peer.Key ?? network.Vni.Value;
         var flows = ImmutableArray.CreateBuilder<Flow>();
@@ -41,7 +49,8 @@ public static class PeerFlows
         {
             // What another node sent goes to pods of this one and nowhere else. For a single network a flow of its own says so.
             var senders = network.IsRouted ? Match.Any.OfSource(PacketSource.Pod).OfRouted(network) : Match.Any.OfNetwork(network);
-            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block), [.. ToPeer(network, reachable[0], key)]));
+            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block),
+                [.. ToPeer(network, reachable[0], key, peer.VtepMacs?[0])]));
         }
 
         return flows.ToImmutable();
@@ -73,15 +82,16 @@ public static class PeerFlows
     ];
 
     // The peer knows a routed packet by its sender's network, and routes it itself.
-    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, uint key) => Through(network,
-        [network.IsRouted ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. Ends(network, way)]);
+    private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, uint key, MacAddress? mac) => Through(network,
+        [network.IsRouted ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. Ends(network, way)], mac);
 
     /// <summary>Sends a packet through the tunnel.</summary>
     /// <param name="tunnel">Sets the tunnel's key and ends.</param>
-    internal static ActionList Through(NetworkParameters network, ActionList tunnel) =>
+    /// <param name="mac">The frame's destination; null: the virtual MAC.</param>
+    internal static ActionList Through(NetworkParameters network, ActionList tunnel, MacAddress? mac = null) =>
     [
         FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),
-        FlowAction.SetField(OxmField.EthDst, network.VirtualMac.Bits),
+        FlowAction.SetField(OxmField.EthDst, (mac ?? network.VirtualMac).Bits),
         .. Hop(network),
         .. tunnel,
         FlowAction.Load(RegisterLayout.OutPort, network.TunnelPort.Value),
@@ -102,6 +112,9 @@ public sealed record Peer
 
     /// <summary>The key that its tunnels carry; null: the network's VNI.</summary>
     public uint? Key { get; init; }
+
+    /// <summary>The MAC of each VTEP, if these accept frames to no other.</summary>
+    public ImmutableArray<MacAddress>? VtepMacs { get; init; }
 
     /// <summary>The cause set of its flows.</summary>
     public ulong CauseSet { get; init; }

@@ -29,6 +29,10 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool SetsTunnelSource { get; init; }
 
+        /// <summary>Whether tunnel packets get a UDP checksum. Over IPv6, the kernel's VXLAN devices drop packets without one.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool HasTunnelChecksums { get; init; }
+
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {
@@ -45,6 +49,7 @@ public abstract record BridgeEvent : IEvent
                 == (other.Bridge, other.DatapathType, other.PipelineVersion, other.Gateway, other.GatewayMac, other.GatewayOfPort, other.TunnelPort)
             && (TunnelOfPort, Overlay, OverlayPort, Vni, MtuBytes, ConntrackZone, SetsTunnelSource)
                 == (other.TunnelOfPort, other.Overlay, other.OverlayPort, other.Vni, other.MtuBytes, other.ConntrackZone, other.SetsTunnelSource)
+            && HasTunnelChecksums == other.HasTunnelChecksums
             && ClusterCidrs.SequenceEqual(other.ClusterCidrs) && PodCidrs.SequenceEqual(other.PodCidrs) && Vteps.SequenceEqual(other.Vteps)
             && (ServiceCidrs ?? []).SequenceEqual(other.ServiceCidrs ?? []) && (NodeAddresses ?? []).SequenceEqual(other.NodeAddresses ?? []);
 

@@ -25,11 +25,13 @@ public abstract record TunnelEvent : IEvent
     /// The virtual network's VNI if the network is routed: then pods of all routed networks reach the peer's, and this node need not be in the network.
     /// </param>
     /// <param name="Addresses">The peer's own beside the VTEPs, by which policies may name it; null: none.</param>
+    /// <param name="VtepMacs">The MAC of each VTEP, for a peer whose VTEPs are VXLAN devices of the kernel, as flannel's are; otherwise null.</param>
     public sealed record TunnelOpened(NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] uint? Key = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] Vni? RoutedVni = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<IpAddress>? Addresses = null)
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<IpAddress>? Addresses = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MacAddress>? VtepMacs = null)
         : TunnelEvent, IInterningEvent
     {
         [JsonIgnore]

@@ -1,6 +1,7 @@
 using Fabric.Messages;
 using Fabric.Node.Addresses;
 using Fabric.Node.Base;
+using Fabric.Node.Compatibility.Flannel;
 using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Compatibility.Linen;
 using Fabric.Node.Compatibility.Ovn4nfv;
@@ -51,6 +52,8 @@ internal static class AgentFeatures
             services.AddOvn4nfv();
         if (hasKubernetes && options.HasVSwitchPeers)
             services.AddVSwitchPeers();
+        if (options.HasFlannelPeers)
+            services.AddPart<FlannelPeers>();
         if (hasKubernetes && options.FollowsPolicies)
             services.AddConnectionRecord();
         if (hasKubernetes && options.FollowsPolicies && options.LoggedDrops != LoggedDrops.Off)

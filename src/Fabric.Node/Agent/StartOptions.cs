@@ -2,6 +2,7 @@ using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Node.Base;
+using Fabric.Node.Compatibility.Flannel;
 using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Options;
 using Fabric.Node.Services;
@@ -18,6 +19,8 @@ internal static class StartOptions
     {
         var servers = new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time);
         var options = await ReadAsync(raw, servers, errors, hostName, report, time, cancellationToken);
+        if (options is { HasFlannelPeers: true })
+            FlannelPeers.RefuseLeftovers();
         return options is null ? null : options with
         {
             Kubernetes = options.Kubernetes is { } place ? servers.Behind(place) : null,

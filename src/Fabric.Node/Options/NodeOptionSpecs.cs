@@ -38,6 +38,7 @@ public static class NodeOptionSpecs
         new("bridge-marker-prefix", "NAME", "The prefix of those resources' names: NAME/BRIDGE.", BridgeResources.DefaultPrefix),
         new("bridge-marker-capacity", "N", "The number of pod interfaces that each of those resources offers.", "1000"),
         new("k-vswitch-peers", "on|off", "Connect to the nodes that still run k-vswitch, using their VSwitchConfig objects.", "off"),
+        new("flannel-peers", "on|off", "Connect to the nodes that still run flannel's VXLAN backend, using their Node annotations.", "off"),
         new("vni", "N", "The VNI of the default network, 1–16777215.", "1"),
         new("mtu", "auto|N", "The pods' MTU in bytes.", "auto", "auto: the path MTU minus the encapsulation"),
         new("bridge", "NAME", "The bridge that Fabric creates and manages alone.", "br-fabric"),

@@ -80,6 +80,9 @@ public sealed record NodeOptions
     /// <summary>Whether to reach the nodes that run k-vswitch.</summary>
     public bool HasVSwitchPeers { get; init; }
 
+    /// <summary>Whether to reach the nodes that run flannel.</summary>
+    public bool HasFlannelPeers { get; init; }
+
     /// <summary>ADDRESS:PORT of each sFlow collector.</summary>
     public ImmutableArray<string> SFlowTargets { get; init; } = [];
 

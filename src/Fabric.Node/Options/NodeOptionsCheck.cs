@@ -60,6 +60,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 _ => LoggedDrops.Annotated,
             },
             HasVSwitchPeers = OneOf("k-vswitch-peers", "on", "off") == "on",
+            HasFlannelPeers = OneOf("flannel-peers", "on", "off") == "on",
             Vni = new Vni((uint)Number("vni", (int)Vni.Min, (int)Vni.Max)),
             MtuBytes = raw.Text("mtu") == "auto" ? null : Number("mtu", 576, 65_535),
             Bridge = Interface("bridge"),
@@ -126,6 +127,11 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("bridge-marker")}: resources are on Node objects; set --kubernetes to in-cluster or to a kubeconfig's path");
         if (options.HasVSwitchPeers && options.Kubernetes is null)
             errors.Add($"{raw.Source("k-vswitch-peers")}: VSwitchConfigs are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
+        if (options.HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
+            errors.Add($"{raw.Source("flannel-peers")}: flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
+        // No default: the port is fixed for the cluster's life, and must not change when this option is removed.
+        if (options.HasFlannelPeers && (options.Overlay != OverlayKind.Vxlan || raw.IsDefault("overlay-port")))
+            errors.Add($"{raw.Source("flannel-peers")}: set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
         if (options.Services != ServiceScope.Off && options.Kubernetes is null)
             errors.Add($"{raw.Source("services")}: Services are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
         if (options.UsesBfd && options.Vni == Vni.OfPaths)

@@ -48,7 +48,10 @@ public sealed record NodeParameters(
         clusterCidrs,
         podCidrs,
         Vteps,
-        Options.ServiceCidrs.IsEmpty ? null : Options.ServiceCidrs) { SetsTunnelSource = SetsTunnelSource };
+        Options.ServiceCidrs.IsEmpty ? null : Options.ServiceCidrs)
+    {
+        SetsTunnelSource = SetsTunnelSource, HasTunnelChecksums = Options.HasFlannelPeers && Vteps.Any(v => v.IsV6),
+    };
 
     /// <summary>From the node's uid, so it is the same after every restart.</summary>
     public MacAddress GatewayMac => MacAddress.LocallyAdministered(

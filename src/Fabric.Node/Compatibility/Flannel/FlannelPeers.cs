@@ -1,0 +1,54 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
+using Fabric.Linux.Route;
+using Fabric.Node.Base;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Compatibility.Flannel;
+
+/// <summary>Tunnels to the nodes that still run flannel.</summary>
+/// <remarks>
+/// Those nodes need no change. A migrated Node keeps flannel's annotations, so they go on sending its pods' packets to its address, and Fabric's bridge
+/// accepts any destination MAC from a tunnel.
+/// </remarks>
+internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log) : IAgentPart
+{
+    /// <summary>flannel's devices would keep the overlay port, and their routes are more specific than Fabric's.</summary>
+    /// <exception cref="AgentException">This machine still has them.</exception>
+    public static void RefuseLeftovers()
+    {
+        using var netlink = RouteNetlink.Open();
+        string[] left =
+        [
+            .. netlink.ListLinks().Where(link => link is { Kind: "bridge", Name: "cni0" } || link.Kind == "vxlan" && link.Name.StartsWith("flannel", StringComparison.Ordinal))
+                .Select(link => $"ip link delete {link.Name}"),
+        ];
+        if (left.Length > 0)
+            throw new AgentException($"flannel's devices are still on this node. Drain it, stop flannel on it, and run: {string.Join("; ", left)}");
+    }
+
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        new ForeignTunnels(FlannelNode.Plugin, "its Node no longer has flannel's annotations", fold, host, log).RunAsync(
+            new Informer<NodeObject, ForeignPeer>(api, NodeObject.Resource, ObjectQuery.All, Read, time, log.Warn), cancellationToken);
+
+    private ForeignPeer Read(NodeObject peer)
+    {
+        try
+        {
+            var tunnel = FlannelNode.TunnelTo(peer, node.Options.ClusterCidrs);
+            if (peer.Metadata.Name != node.Options.NodeName.Value)
+                return new ForeignPeer(tunnel);
+            return new ForeignPeer(null, tunnel is null
+                ? "this Node has no annotations of flannel, so nodes that still run flannel can't reach its pods"
+                : tunnel.Vteps.All(node.Vteps.Contains) ? null
+                : $"nodes that still run flannel send this node's packets to {string.Join(',', tunnel.Vteps)}, but its underlay address is "
+                    + $"{string.Join(',', node.Vteps)}: set the kubelet's --node-ip or the agent's --underlay-address to the former");
+        }
+        catch (FormatException e)
+        {
+            return new ForeignPeer(null, $"node {peer.Metadata.Name} can't be reached through flannel's overlay: {e.Message}");
+        }
+    }
+}

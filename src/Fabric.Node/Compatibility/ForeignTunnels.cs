@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Node.Compatibility;
+
+/// <summary>What an object says about a node of another network plugin.</summary>
+/// <param name="Tunnel">It has a key, and the plugin's name as its uid. Null if the node needs none or can't have one.</param>
+/// <param name="Fault">A warning for the log.</param>
+internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fault = null);
+
+/// <summary>Keeps a tunnel to every node that still runs another plugin, so that a cluster can migrate node by node.</summary>
+/// <remarks>Once a node's agent has joined the mesh, the mesh decides its tunnel. Lives on the event loop.</remarks>
+/// <param name="closeReason">Why a tunnel is closed when no object asks for it any more.</param>
+internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold fold, IEntityHost host, AgentLog log)
+{
+    private HashSet<string> _faults = [];
+
+    /// <summary>Follows the objects and the mesh until cancelled.</summary>
+    public async Task RunAsync<T>(Informer<T, ForeignPeer> peers, CancellationToken cancellationToken)
+        where T : class, IApiObject
+    {
+        var wake = new AsyncSignal();
+        var tunnels = fold.State.Tunnels;
+        fold.Changed += WakeIfChanged;
+        try
+        {
+            await TaskGroup.RunAsync(term => [peers.RunAsync(term), peers.Changed.SubscribeAsync(wake.Set, term), FollowAsync(term)], cancellationToken);
+        }
+        finally
+        {
+            fold.Changed -= WakeIfChanged;
+        }
+
+        void WakeIfChanged()
+        {
+            if (!ReferenceEquals(tunnels, fold.State.Tunnels))
+                wake.Set();
+        }
+
+        async Task FollowAsync(CancellationToken ended)
+        {
+            while (true)
+            {
+                await wake.WaitAsync(ended);
+                tunnels = fold.State.Tunnels;
+                if (peers.HasSynced)
+                    Reconcile([.. peers.Objects.Values], tunnels);
+            }
+        }
+    }
+
+    private void Reconcile(ForeignPeer[] peers, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels)
+    {
+        var faults = peers.Select(p => p.Fault).OfType<string>().ToHashSet();
+        foreach (var fault in faults.Except(_faults))
+            log.Warn(fault);
+        _faults = faults;
+        var wanted = peers.Select(p => p.Tunnel).OfType<TunnelEvent.TunnelOpened>().ToImmutableSortedDictionary(t => t.Peer, t => t);
+        foreach (var gone in tunnels.Values.Where(t => IsOwn(t) && !wanted.ContainsKey(t.Peer)))
+            host.Tell(Tunnel.Id(gone.Peer), new Tunnel.Command.Close(gone.Peer, closeReason), CorrelationId.None);
+        foreach (var peer in wanted.Values.Where(p => !tunnels.TryGetValue(p.Peer, out var open) || IsOwn(open) && !Tunnel.Same(open, p)))
+            host.Tell(Tunnel.Id(peer.Peer), new Tunnel.Command.Open(peer), CorrelationId.None);
+    }
+
+    private bool IsOwn(TunnelEvent.TunnelOpened tunnel) => tunnel.Key is not null && tunnel.PeerUid == plugin;
+}
