@@ -68,7 +68,21 @@ spec:
       expression: |-
         object.?status.?loadBalancer.?ingress.orValue([]).all(i, !has(i.ip) || {{ toJson . }}.exists(c, cidr(c).containsIP(i.ip)))
     {{- end }}
-{{- range list "fabric-nodes" "fabric-pods" "fabric-services" }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-authority
+spec:
+  {{- include "fabric.agentUpdates" (list "secrets") | nindent 2 }}
+  validations:
+    - message: a Fabric agent may create the certificate authority, but not replace it (docs/operate/security.md)
+      expression: size(oldObject.?data.orValue({})) == 0
+    - message: a Fabric agent may not change a Secret's metadata, or make it immutable
+      expression: |-
+        {{- include "fabric.unchanged" $metadata | nindent 8 }}
+        && object.?immutable == oldObject.?immutable
+{{- range list "fabric-nodes" "fabric-pods" "fabric-services" "fabric-authority" }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -46,6 +46,9 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
         }
         catch (KubernetesException e)
         {
+            // Admission comes before the comparison of versions, so an agent that lost the race to create the authority is refused, too.
+            if (Version(await SecretAsync(cancellationToken)) != expectedVersion)
+                return false;
             throw Failed("write", e);
         }
     }
