@@ -16,10 +16,11 @@ public sealed record AddressPoolObject(ObjectMeta Metadata, AddressPoolSpec? Spe
 /// <param name="Priority">Of several pools for an object, the one with the highest gives first; null: 0.</param>
 /// <param name="NodeSelector">The nodes that may announce the addresses; null or empty: all.</param>
 /// <param name="Interfaces">The interfaces on which they may be announced, the preferred one first; null or empty: the one whose subnet has them.</param>
+/// <param name="AutoAssign">False: only for objects that request the pool or one of its addresses.</param>
 /// <remarks>A pool that says of one kind who may have its addresses, and nothing of the other, is for that kind only.</remarks>
 public sealed record AddressPoolSpec(ImmutableArray<string>? Addresses = null, ImmutableArray<string>? Namespaces = null,
     ObjectSelector? ServiceSelector = null, ObjectSelector? EgressSelector = null, int? Priority = null, ObjectSelector? NodeSelector = null,
-    ImmutableArray<string>? Interfaces = null);
+    ImmutableArray<string>? Interfaces = null, bool? AutoAssign = null);
 
 /// <param name="ObservedGeneration">The generation of the spec that the other fields are about.</param>
 /// <param name="Used">How many of its addresses are in use.</param>

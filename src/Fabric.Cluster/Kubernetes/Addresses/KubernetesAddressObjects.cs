@@ -62,8 +62,18 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
     {
         var pools = _pools.Objects.Values.OrderByDescending(p => p.Spec?.Priority ?? 0).ThenBy(p => p.Metadata.Name, StringComparer.Ordinal).ToList();
         var claims = _sources.Select(s => s.Claims(pools)).ToList();
-        return claims.Exists(c => c is null) ? null : new([.. pools.Select(AddressPoolReader.Read)], [.. claims.SelectMany(c => c!.Value)]);
+        if (claims.Exists(c => c is null))
+            return null;
+        ImmutableArray<PoolObservation> read = [.. pools.Select(AddressPoolReader.Read)];
+        PoolObservation[] manual = [.. read.Where((_, i) => pools[i].Spec?.AutoAssign == false)];
+        return new(read, [.. claims.SelectMany(c => c!.Value).Select(claim => manual.Aggregate(claim, WithoutUnrequested))]);
     }
+
+    /// <summary>An address in the object's status counts as a request, so that it survives a takeover from another load balancer.</summary>
+    private static AddressClaim WithoutUnrequested(AddressClaim claim, PoolObservation pool) =>
+        claim.RequestedPool == pool.Ref.Name || claim.Wished.Concat(claim.Shown).Any(address => pool.Ranges.Any(range => range.Contains(address)))
+            ? claim
+            : claim with { Pools = claim.Pools.Remove(pool.Ref.Name) };
 
     // Every change of the objects leads to new answers, so it is enough to wait for answers.
     private async Task WriteAsync(CancellationToken cancellationToken)
