@@ -28,7 +28,7 @@ endif
 BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui
 
 # A project's sources, and its folders: a folder's time changes when a file in it is added or deleted.
-sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' \) -print)
+sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
 COMMON := global.json Directory.Build.props Directory.Packages.props
 SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.Policy src/Fabric.Services src/Fabric.History src/Fabric.Ovs src/Fabric.Linux
 # One file, compiled ahead (PublishReadyToRun in the projects). It runs on the .NET runtime in the folder dotnet beside it, which image and

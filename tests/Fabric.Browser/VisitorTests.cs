@@ -24,9 +24,9 @@ public sealed class VisitorTests(MadeUpPage made)
         {
             await second.TestAsync("second visitor", async page =>
             {
-                var answer = await page.GotoAsync($"{address}");
-                Assert.Equal(403, answer!.Status);
+                await page.GotoAsync($"{address}");
                 await Expect(page.GetByText("start fabric ui again")).ToBeVisibleAsync();
+                await Expect(page.GetByRole(AriaRole.Navigation)).ToBeHiddenAsync();
             }, expectsErrors: true);
         }
     }

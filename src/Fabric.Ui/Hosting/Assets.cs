@@ -20,8 +20,8 @@ internal static class Assets
         var scripts = names.Where(n => n.EndsWith(".js", StringComparison.Ordinal)).ToFrozenDictionary(n => n, Read, StringComparer.Ordinal);
         var styles = names.Where(n => n.EndsWith(".css", StringComparison.Ordinal)).OrderBy(n => n != Theme).ThenBy(n => n, StringComparer.Ordinal);
         byte[] style = [.. styles.SelectMany(Read)];
-        routes.MapGet($"/{Style}", () => Results.Bytes(style, "text/css; charset=utf-8"));
-        routes.MapGet("/_framework/{name}.js", (string name) => Script(name));
+        routes.MapGet($"/{Style}", () => Results.Bytes(style, "text/css; charset=utf-8")).AllowAnonymous();
+        routes.MapGet("/_framework/{name}.js", (string name) => Script(name)).AllowAnonymous();
 
         IResult Script(string name) =>
             scripts.TryGetValue($"{name}.js", out var script) ? Results.Bytes(script, "text/javascript; charset=utf-8") : Results.NotFound();

@@ -93,8 +93,8 @@ internal static class PageServer
         builder.Services.AddSingleton(source).AddSingleton<ClusterPast>().AddSingleton<Ribbon.Timeline>()
             .AddSingleton<Conversations>().AddSingleton<MapReader>().AddScoped<ViewState>();
         var app = builder.Build();
-        app.Use(visitors.AdmitAsync);
         app.UseRouting();
+        app.Use(visitors.AdmitAsync);
         app.UseAntiforgery();
         Assets.Map(app);
         app.MapRazorComponents<Document>().AddInteractiveServerRenderMode(o => o.ContentSecurityFrameAncestorsPolicy = null);

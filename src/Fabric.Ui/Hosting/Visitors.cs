@@ -1,14 +1,16 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Microsoft.Net.Http.Headers;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Components.Endpoints;
 
 namespace Fabric.Ui.Hosting;
 
 /// <summary>Admits the browser that was opened with the printed link, and nobody else.</summary>
 /// <remarks>
 /// Other users of the machine can reach the port, and so can every web page that the browser shows, by a name that its owner points to 127.0.0.1 (DNS
-/// rebinding). The first lack the cookie; the others come with a Host or an Origin that is not this machine's.
+/// rebinding). The first lack the session key; the others come with a Host or an Origin that is not this machine's. The key is no cookie, because browsers
+/// send those to every port of a host, and so to other users' servers. start.js keeps it in the origin's local storage.
 /// </remarks>
 internal sealed class Visitors
 {
@@ -18,52 +20,46 @@ internal sealed class Visitors
     private const string Policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'self'; frame-ancestors 'none'";
 
-    private readonly string _cookie = NewSecret();
+    private const string Refusal = "This link has been used, or belongs to another web UI: start fabric ui again, and open the link that it prints.";
+
+    private readonly string _key = NewSecret();
     private string? _token = NewSecret();
 
     /// <summary>Opens the page once.</summary>
     public string Token => _token ?? "";
 
+    /// <summary>Runs after routing. Pages and assets hold no data, which all comes through Blazor's connection.</summary>
     public async Task AdmitAsync(HttpContext context, RequestDelegate next)
     {
         var (request, response) = (context.Request, context.Response);
         response.Headers.ContentSecurityPolicy = Policy;
         response.Headers.XContentTypeOptions = "nosniff";
-        response.Headers["Referrer-Policy"] = "no-referrer";
+        response.Headers["Referrer-Policy"] = "same-origin";
         response.Headers.CacheControl = "no-store";
         if (!IsThisMachine(request.Host) || request.Headers.Origin is { Count: > 0 } origin && origin != $"http://{request.Host}")
             await RefuseAsync(context, "The web UI answers only on the loopback address: open http://127.0.0.1 with its port.");
-        else if (IsSame(request.Cookies[NameOf(request)], _cookie))
+        else if (HttpMethods.IsPost(request.Method) && request.Path == "/session")
+            await OpenSessionAsync(context);
+        else if (IsSame(SecretOf(request), _key) || IsPublic(context))
             await next(context);
-        else if (request.Query.TryGetValue(TokenParameter, out var token) && IsSame(token, _token))
-            await WelcomeAsync(context);
-        // A link in another site's page makes the browser keep the cookie back. Following it from here, it does not.
-        else if (request.Headers["Sec-Fetch-Site"] == "cross-site" && request.Headers["Sec-Fetch-Mode"] == "navigate")
-            await GoOnAsync(context, $"{request.Path}{request.QueryString}");
         else
-            await RefuseAsync(context, "This link has been used, or belongs to another web UI: start fabric ui again, and open the link that it prints.");
+            await RefuseAsync(context, Refusal);
     }
 
-    private async Task WelcomeAsync(HttpContext context)
+    /// <summary>Answers with the session key, for the key itself or for the link's token.</summary>
+    private Task OpenSessionAsync(HttpContext context)
     {
-        _token = null;
-        var cookie = new SetCookieHeaderValue(NameOf(context.Request), _cookie)
-        {
-            HttpOnly = true, Path = "/", SameSite = Microsoft.Net.Http.Headers.SameSiteMode.Strict,
-        };
-        context.Response.Headers.SetCookie = cookie.ToString();
-        var left = QueryString.Create(context.Request.Query.Where(q => q.Key != TokenParameter));
-        await GoOnAsync(context, $"{context.Request.Path}{left}");
+        var isToken = IsSame(context.Request.Query[TokenParameter], _token) && Interlocked.Exchange(ref _token, null) is not null;
+        return isToken || IsSame(SecretOf(context.Request), _key) ? context.Response.WriteAsync(_key) : RefuseAsync(context, Refusal);
     }
 
-    /// <summary>Leads to an address by a page instead of a redirection: the browser then counts this site as where it comes from.</summary>
-    private static Task GoOnAsync(HttpContext context, string address)
-    {
-        context.Response.ContentType = "text/html; charset=utf-8";
-        // Without an icon of its own, a browser asks for one.
-        return context.Response.WriteAsync("<!DOCTYPE html><title>Fabric</title><link rel=\"icon\" href=\"data:,\">"
-            + $"<meta http-equiv=\"refresh\" content=\"0;url={WebUtility.HtmlEncode(address)}\">");
-    }
+    // A closing tab sends its connection's secret id by a beacon, which can't have headers.
+    private static bool IsPublic(HttpContext context) => context.Request.Path == "/_blazor/disconnect"
+        || HttpMethods.IsGet(context.Request.Method) && context.GetEndpoint()?.Metadata.Any(m => m is ComponentTypeMetadata or IAllowAnonymous) == true;
+
+    /// <summary>A WebSocket can't have headers either, so SignalR puts the key into its query.</summary>
+    private static string? SecretOf(HttpRequest request) =>
+        request.Headers.Authorization.ToString().Split(' ') is ["Bearer", var key] ? key : request.Query["access_token"];
 
     private static Task RefuseAsync(HttpContext context, string why)
     {
@@ -75,9 +71,6 @@ internal sealed class Visitors
     // Any port: it may be forwarded from another machine (ssh -L).
     private static bool IsThisMachine(HostString host) =>
         host.Host is "localhost" || IPAddress.TryParse(host.Host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address);
-
-    /// <summary>Browsers send a cookie to every port of a host, so two pages need two names.</summary>
-    private static string NameOf(HttpRequest request) => $"fabric-ui-{request.Host.Port ?? 80}";
 
     private static bool IsSame(string? given, string? secret) =>
         secret is not null && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(given ?? ""), Encoding.UTF8.GetBytes(secret));

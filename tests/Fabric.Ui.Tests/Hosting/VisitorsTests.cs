@@ -25,30 +25,47 @@ public sealed class VisitorsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_link_admits_one_browser_and_leads_to_the_view_that_it_names()
+    public async Task The_link_gives_the_session_key_once_and_sets_no_cookie()
     {
-        var link = $"/?at=2026-05-04T03:02:05Z&token={_visitors.Token}";
+        var link = $"/session?token={_visitors.Token}";
 
-        using var welcome = await AskAsync(link);
-        using var again = await AskAsync(link);
-        using var page = await AskAsync("/", cookie: CookieOf(welcome));
+        using var welcome = await AskAsync(HttpMethod.Post, link);
+        using var again = await AskAsync(HttpMethod.Post, link);
+        using var connection = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await welcome.Content.ReadAsStringAsync());
 
-        Assert.Contains("url=/?at=2026-05-04T03%3A02%3A05Z\"", await welcome.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        var cookie = Assert.Single(welcome.Headers.GetValues("Set-Cookie"));
-        Assert.EndsWith("; path=/; samesite=strict; httponly", cookie, StringComparison.Ordinal);
-        Assert.Equal((HttpStatusCode.Forbidden, HttpStatusCode.OK), (again.StatusCode, page.StatusCode));
+        Assert.False(welcome.Headers.Contains("Set-Cookie"));
+        Assert.Equal((HttpStatusCode.Forbidden, HttpStatusCode.OK), (again.StatusCode, connection.StatusCode));
     }
 
     [Theory]
-    [InlineData("/")]
-    [InlineData("/?token=00")]
-    [InlineData("/style.css")]
-    [InlineData("/_blazor/negotiate")]
-    public async Task Without_the_cookie_nothing_answers(string address)
+    [InlineData("POST", "/")]
+    [InlineData("POST", "/session")]
+    [InlineData("POST", "/session?token=00")]
+    [InlineData("POST", "/_blazor/negotiate")]
+    [InlineData("GET", "/_blazor?access_token=00")]
+    public async Task Without_the_key_no_connection_opens(string method, string address)
     {
-        using var answer = await AskAsync(address);
+        using var answer = await AskAsync(new HttpMethod(method), address, "00");
 
         Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
+    }
+
+    [Fact]
+    public async Task A_page_has_no_data_without_a_connection()
+    {
+        using var page = await AskAsync(HttpMethod.Get, "/pods");
+
+        Assert.Equal(HttpStatusCode.OK, page.StatusCode);
+        Assert.DoesNotContain("node-a", await page.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_path_that_looks_like_a_host_leads_nowhere()
+    {
+        using var answer = await AskAsync(HttpMethod.Get, $"//elsewhere.example/?token={_visitors.Token}");
+
+        Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
+        Assert.DoesNotContain("elsewhere", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -56,11 +73,11 @@ public sealed class VisitorsTests : IAsyncLifetime
     [InlineData("127.0.0.1.example:9444", null)]
     [InlineData("localhost:9444", "http://rebound.example")]
     [InlineData("localhost:9444", "null")]
-    public async Task Another_sites_page_is_refused_even_with_the_cookie(string host, string? origin)
+    public async Task Another_sites_page_is_refused_even_with_the_key(string host, string? origin)
     {
-        using var welcome = await AskAsync($"/?token={_visitors.Token}");
+        using var welcome = await AskAsync(HttpMethod.Post, $"/session?token={_visitors.Token}");
 
-        using var answer = await AskAsync("/", host, origin, CookieOf(welcome));
+        using var answer = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await welcome.Content.ReadAsStringAsync(), host, origin);
 
         Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
     }
@@ -68,8 +85,7 @@ public sealed class VisitorsTests : IAsyncLifetime
     [Fact]
     public async Task Nothing_is_loaded_from_elsewhere_and_no_script_stands_in_the_page()
     {
-        using var welcome = await AskAsync($"/?token={_visitors.Token}");
-        using var page = await AskAsync("/", cookie: CookieOf(welcome));
+        using var page = await AskAsync(HttpMethod.Get, "/");
 
         var policy = Assert.Single(page.Headers.GetValues("Content-Security-Policy"));
         Assert.StartsWith("default-src 'none'; script-src 'self'; style-src 'self'; ", policy, StringComparison.Ordinal);
@@ -89,17 +105,15 @@ public sealed class VisitorsTests : IAsyncLifetime
         Assert.NotEqual(port, new Uri(other.Urls.Single()).Port);
     }
 
-    private async Task<HttpResponseMessage> AskAsync(string address, string? host = null, string? origin = null, string? cookie = null)
+    private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string address, string? key = null, string? host = null, string? origin = null)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(new Uri(_page.Urls.Single()), address));
+        using var request = new HttpRequestMessage(method, new Uri(_page.Urls.Single() + address));
         if (host is not null)
             request.Headers.Host = host;
         if (origin is not null)
             request.Headers.Add("Origin", origin);
-        if (cookie is not null)
-            request.Headers.Add("Cookie", host is null ? cookie : cookie.Replace(cookie[..cookie.IndexOf('=')], $"fabric-ui-{(host.Contains(':') ? host.Split(':')[^1] : "80")}"));
+        if (key is not null)
+            request.Headers.Add("Authorization", $"Bearer {key}");
         return await _browser.SendAsync(request);
     }
-
-    private static string CookieOf(HttpResponseMessage welcome) => welcome.Headers.GetValues("Set-Cookie").Single().Split(';')[0];
 }
