@@ -29,7 +29,9 @@ BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui
 
 # A project's sources, and its folders: a folder's time changes when a file in it is added or deleted.
 sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
-COMMON := global.json Directory.Build.props Directory.Packages.props
+COMMON := global.json Directory.Build.props Directory.Build.targets Directory.Packages.props
+# The programs name their commit. This file changes when that does.
+COMMIT := out/.commit
 SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.Policy src/Fabric.Services src/Fabric.History src/Fabric.Ovs src/Fabric.Linux
 # One file, compiled ahead (PublishReadyToRun in the projects). It runs on the .NET runtime in the folder dotnet beside it, which image and
 # package bring along, and where there is none on the machine's.
@@ -53,23 +55,29 @@ build: ## Build out/fabric-cni (static), out/fabric-node, out/fabric and out/fab
 	@$(if $(filter arm64,$(ARCH)),scripts/install-dependencies.sh arm64)
 	@$(MAKE) --no-print-directory -s $(BINARIES)
 
+$(COMMIT): FORCE
+	@mkdir -p $(@D); commit=$$(git rev-parse HEAD 2>/dev/null); [ -e $@ ] && [ "$$(cat $@)" = "$$commit" ] || echo "$$commit" >$@
+
+.PHONY: FORCE
+FORCE:
+
 # Published one after the other: the compilers use both cores of a small machine by themselves, and two publishes at
 # once would write the same obj folders.
-$(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON)
+$(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON) $(COMMIT)
 	@scripts/install-dependencies.sh build
 	@$(STEP) 'building $@ (native, static)' dotnet publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
 	@install -m 755 $(OUT)/.fabric-cni/fabric-cni $@
 
-$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) Makefile
+$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) Makefile
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(PUBLISH) -o $(OUT)/.fabric-node
 	@install -m 755 $(OUT)/.fabric-node/fabric-node $@
 
-$(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) Makefile | $(OUT)/fabric-node
+$(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile | $(OUT)/fabric-node
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Cli $(PUBLISH) -o $(OUT)/.fabric
 	@install -m 755 $(OUT)/.fabric/fabric $@
 	@ln -sf fabric $(OUT)/kubectl-fabric
 
-$(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) Makefile | $(OUT)/fabric
+$(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile | $(OUT)/fabric
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Ui $(PUBLISH) -o $(OUT)/.fabric-ui
 	@install -m 755 $(OUT)/.fabric-ui/fabric-ui $@
 
@@ -151,3 +159,7 @@ image: build ## Build out/fabric-image.tar and out/fabric-ovs-image.tar, OCI ima
 .PHONY: package
 package: build ## Build out/fabric-node_*.deb, a Debian package with agent, CNI plugin, command and the .NET runtime
 	@scripts/package.sh $(ARCH)
+
+.PHONY: release
+release: ## Build all files of a release and their checksums in out/release (REGISTRY= is where its images will be)
+	@scripts/release.sh "$(REGISTRY)"

@@ -22,3 +22,16 @@ conda_install() {
     touch "$prefix/.complete"
   ) 9>"$prefix.lock"
 }
+
+# conda_program NAME PACKAGE PATH: prints PATH within that installation, which it makes first. Without micromamba it prints nothing, and fails if CI=true.
+conda_program() {
+  if ! conda_installed "$1"; then
+    if ! command -v micromamba >/dev/null; then
+      echo "micromamba is not in PATH, so $2 can't be installed." >&2
+      [ "${CI:-}" != true ]
+      return
+    fi
+    conda_install "$1" "$2"
+  fi
+  echo "$(conda_prefix "$1")/$3"
+}

@@ -8,14 +8,4 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 . scripts/conda.sh
 
-version=4.2
-name=helm-$version
-if ! conda_installed "$name"; then
-  if ! command -v micromamba >/dev/null; then
-    echo "micromamba is not in PATH, so Helm $version can't be installed." >&2
-    if [ "${CI:-}" = true ]; then exit 1; fi
-    exit 0
-  fi
-  conda_install "$name" "kubernetes-helm=$version"
-fi
-echo "$(conda_prefix "$name")/bin"
+conda_program helm-4.2 kubernetes-helm=4.2 bin

@@ -63,7 +63,7 @@ write_image() {
     */*) case ${name%%/*} in *.* | *:* | localhost) ;; *) name=docker.io/$name ;; esac ;;
     *) name=docker.io/library/$name ;;
   esac
-  labels=$(printf '"org.opencontainers.image.%s":"%s",' title "$title" version "$version" description "$2")
+  labels=$(printf '"org.opencontainers.image.%s":"%s",' title "$title" version "$version" revision "$(git rev-parse HEAD 2>/dev/null || true)" description "$2")
   labels=${labels%,}
   mkdir -p "$layout/blobs/sha256"
   tar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner --pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime \

@@ -20,6 +20,7 @@ api_address=10.90.0.210 guest_address=10.90.0.211 tap=fabt-guest
 # Tests whose labs run on either datapath. On a machine that has the module, their own projects run them on the kernel's.
 matrix=(
   Fabric.EndToEnd.TunnelTests
+  Fabric.EndToEnd.FlannelTests
   Fabric.EndToEnd.NetworkPolicyTests
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,ServiceConnection,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests

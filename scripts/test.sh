@@ -105,7 +105,8 @@ install_for_tests() {
   scripts/install-dependencies.sh || return 1
   scripts/install-kubernetes.sh >"$results/kubernetes" || return 1
   scripts/install-helm.sh >/dev/null || return 1
-  if [ "$TEST_TIER" = all ]; then scripts/install-prometheus.sh >/dev/null || return 1; fi
+  scripts/install-actionlint.sh >/dev/null || return 1
+  if [ "$TEST_TIER" = all ]; then { scripts/install-prometheus.sh && scripts/install-coredns.sh; } >/dev/null || return 1; fi
   if selected "$kernel" && scripts/guest.sh --needed; then scripts/guest.sh --prepare; fi
 }
 

@@ -8,7 +8,7 @@ internal sealed class AgentPods(Kubectl kubectl)
 {
     public const string Namespace = "fabric-system";
 
-    private const string Selector = "app.kubernetes.io/name=fabric-node";
+    public const string Selector = "app.kubernetes.io/name=fabric-node";
 
     private const string Columns = """{range .items[*]}{.metadata.name} {.spec.nodeName} {.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}""";
 

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Fabric.Cli;
 
 /// <summary>
@@ -54,22 +52,9 @@ internal static class KubectlPlugin
         using var command = kubectl.Start(
             ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], redirected: false, hasInput: input is not null);
         if (input is not null)
-            await WriteAsync(command, input);
+            await Kubectl.WriteAsync(command, input);
         await command.WaitForExitAsync();
         return command.ExitCode;
-    }
-
-    private static async Task WriteAsync(Process command, byte[] input)
-    {
-        try
-        {
-            await using var stdin = command.StandardInput.BaseStream;
-            await stdin.WriteAsync(input);
-        }
-        catch (IOException)
-        {
-            // It has ended already, and has said why.
-        }
     }
 
     /// <summary>The namespace of kubectl's context, which kubectl apply takes for objects that name none.</summary>

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Fabric.Datapath;
+using Fabric.Node;
 using Fabric.Node.Agent;
+using Fabric.Node.Checks;
 using Fabric.Node.Install;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
@@ -66,6 +68,9 @@ root.SetAction(async (parsed, cancellationToken) =>
     await host.RunAsync(cancellationToken);
     return agent.ExitCode;
 });
+var checks = new CheckCommands(ThisVersion.Text, TimeProvider.System);
+root.Subcommands.Add(checks.Check());
+root.Subcommands.Add(checks.DryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
 root.Subcommands.Add(UninstallCommand.Create(AgentFeatures.Cleanups, TimeProvider.System));
 // The command line's own signal handling would end the process after two seconds, while the agent still tells the cluster that it stops.

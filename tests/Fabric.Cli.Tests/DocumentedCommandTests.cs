@@ -36,6 +36,9 @@ public sealed class DocumentedCommandTests
     /// <summary>There is neither agent nor journal, so that a command that is taken does nothing.</summary>
     private static async Task<bool> IsTakenAsync(DocumentedCommand command)
     {
+        // These would reach the cluster of whoever runs the tests.
+        if (FabricCommand.UsesKubectl(command.Arguments))
+            return FabricCommand.Root().Parse(Kubectl.From([.. command.Arguments]).Others).UnmatchedTokens.Count == 0;
         if (!command.IsWhole)
             return FabricCommand.Root().Parse(command.Arguments).UnmatchedTokens.Count == 0;
         return await FabricCommand.RunAsync([.. command.Arguments, "--admin-socket", "/nonexistent/admin.sock"]) != ExitCode.Usage;

@@ -251,7 +251,7 @@ public sealed class JournalBundleTests
         var name = Guid.NewGuid().ToString("N");
         var bundle = sample.FileBeside($"{name}.gz");
         await JournalBundle.ExportAsync(here, bundle, since is { } s ? new EventBound(s, null) : null,
-            until is { } u ? new EventBound(u, null) : null, secret, s_none);
+            until is { } u ? new EventBound(u, null) : null, secret is null ? null : Redaction.WithKey(secret), s_none);
         var path = await JournalBundle.UnpackAsync(bundle, sample.FileBeside(name), s_none);
         Assert.Empty(JournalCheck.Run(path, s_none).Findings);
         return await NodeHistory.OpenAsync(path, s_none);

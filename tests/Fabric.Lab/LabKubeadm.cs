@@ -48,4 +48,29 @@ public static class LabKubeadm
         LabCommand.Run(Program, "init", "phase", "addon", "kube-proxy", "--config", file, "--kubeconfig", cluster.AdminKubeconfig);
         cluster.Kubectl("rollout", "status", "--namespace=kube-system", "daemonset/kube-proxy", "--timeout=180s");
     }
+
+    /// <summary>
+    /// Creates the Pod object that a kubeadm cluster has for its controller manager. It is never scheduled: the lab runs that program itself.
+    /// </summary>
+    public static void DescribeControllerManager(LabKubernetes cluster, string clusterCidr)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(cluster.Folder, "kubeadm")).FullName;
+        var file = Path.Combine(folder, "config.yaml");
+        File.WriteAllText(file, $$"""
+            apiVersion: kubeadm.k8s.io/v1beta4
+            kind: InitConfiguration
+            localAPIEndpoint: {advertiseAddress: {{new Uri(cluster.Url).Host}}}
+            nodeRegistration: {name: control-plane, criSocket: "unix://{{cluster.Folder}}/unused.sock"}
+            ---
+            apiVersion: kubeadm.k8s.io/v1beta4
+            kind: ClusterConfiguration
+            kubernetesVersion: {{Version}}
+            imageRepository: localhost
+            networking: {podSubnet: "{{clusterCidr}}"}
+            """);
+        LabCommand.Run(Program, ["init", "phase", "control-plane", "controller-manager", "--config", file, "--dry-run"],
+            new Dictionary<string, string> { ["KUBEADM_INIT_DRYRUN_DIR"] = folder });
+        var pod = File.ReadAllText(Directory.GetFiles(folder, "kube-controller-manager.yaml", SearchOption.AllDirectories).Single());
+        cluster.Apply(pod.Replace("\nspec:\n", "\nspec:\n  schedulingGates: [{name: lab.example/never}]\n", StringComparison.Ordinal));
+    }
 }

@@ -77,6 +77,8 @@ public sealed class LabKubelet : IDisposable
         authorization: {mode: AlwaysAllow}
         cgroupDriver: cgroupfs
         cgroupRoot: {{cgroup}}
+        clusterDNS: [10.96.0.10]
+        clusterDomain: cluster.local
         enforceNodeAllocatable: []
         evictionHard: {memory.available: "0%", nodefs.available: "0%", nodefs.inodesFree: "0%", imagefs.available: "0%"}
         failSwapOn: false

@@ -20,9 +20,9 @@ public sealed partial class LabKubernetes
 
     /// <summary>A whole control plane, for nodes with kubelets (<see cref="LabKubelet"/>): it gives them pod CIDRs, and them pods.</summary>
     /// <param name="at">An address at which a <see cref="LabRelay"/> leads to the API server.</param>
-    public static LabKubernetes StartForNodes(string at, string clusterCidr)
+    public static LabKubernetes StartForNodes(string at, string clusterCidr, string? serviceCidrs = null)
     {
-        var made = Start(at, serviceCidrs: null, hasControllers: true);
+        var made = Start(at, serviceCidrs, hasControllers: true);
         made._controllers = made.Launch("kube-controller-manager",
         [
             Path.Combine(Assets, "kube-controller-manager"), $"--kubeconfig={made.KubeconfigFor("system:kube-controller-manager", isLocal: true)}",

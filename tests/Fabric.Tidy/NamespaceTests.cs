@@ -12,7 +12,7 @@ public sealed partial class NamespaceTests
         ["Fabric.Node"] =
         [
             "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Policies", "Services",
-            "Egress", "Install", "Agent",
+            "Egress", "Install", "Checks", "Agent",
         ],
     };
 

@@ -40,6 +40,18 @@ public sealed partial class ScriptTests
         _findings.AssertNone();
     }
 
+    [SkippableFact]
+    public async Task Workflows_pass_actionlint()
+    {
+        using var install = Process.Start(new ProcessStartInfo(Path.Combine(Tree.Root, "scripts", "install-actionlint.sh")) { RedirectStandardOutput = true })!;
+        var actionlint = (await install.StandardOutput.ReadToEndAsync()).Trim();
+        await install.WaitForExitAsync();
+        Assert.Equal(0, install.ExitCode);
+        Skip.If(actionlint.Length == 0, "micromamba is missing, so actionlint can't be installed");
+
+        Assert.Null(await ComplaintOfAsync(actionlint, Directory.GetFiles(Path.Combine(Tree.Root, ".github", "workflows"))));
+    }
+
     [Fact]
     public void Every_script_that_is_exempt_from_shellcheck_exists() => Assert.Empty(s_exemptFromShellcheck.Except(Tree.Texts.Select(file => file.Path)));
 

@@ -19,6 +19,8 @@ internal static class FabricCommand
     {
         try
         {
+            if (Kubectl.From(args) is (var kubectl, var others) && UsesKubectl(others))
+                return await InvokeAsync(others, page, kubectl);
             return KubectlPlugin.IsCalled() ? await KubectlPlugin.RunAsync(args, page) : await InvokeAsync(args, page);
         }
         catch (CommandException e)
@@ -47,9 +49,13 @@ internal static class FabricCommand
         }
     }
 
-    public static async Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page)
+    /// <summary>Whether the command runs on this machine and reaches the cluster through kubectl, also as <c>kubectl fabric</c>.</summary>
+    public static bool UsesKubectl(IEnumerable<string> args) =>
+        args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is CheckCommand.Name or SupportBundleCommand.Name or ConvertCommand.Name;
+
+    public static async Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl? kubectl = null)
     {
-        var parsed = Root(page).Parse(args);
+        var parsed = Root(page, kubectl).Parse(args);
         // With --help, the rest of the command line need not be complete.
         if (parsed.Errors.Count > 0 && parsed.Action is not HelpWithExamples)
         {
@@ -70,8 +76,9 @@ internal static class FabricCommand
         }
     }
 
-    internal static RootCommand Root(Func<UiRequest, CancellationToken, Task<int>>? page = null)
+    internal static RootCommand Root(Func<UiRequest, CancellationToken, Task<int>>? page = null, Kubectl? kubectl = null)
     {
+        kubectl ??= new Kubectl([]);
         var common = new CommonOptions();
         var root = new RootCommand(
             """
@@ -125,7 +132,12 @@ internal static class FabricCommand
         Add(WhyCommand.Make(common), "fabric why default/web-0 default/db-0 --port 5432 --since 02:30", "fabric why default/web-0 default/db-0 --all-nodes", "fabric why 192.0.2.65",
             "fabric why default/web-0 default/db-0 --since 1h --journal node-a.db --journal node-b.db");
         Add(UiCommand.Make(common, page), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
+        root.Add(new CheckCommand(common, kubectl).Make((command, lines) => examples[command] = lines));
+        Add(new SupportBundleCommand(common, kubectl).Make(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
+            "fabric support-bundle --local");
+        root.Add(new ConvertCommand(common, kubectl).Make((command, lines) => examples[command] = lines));
         root.Add(RelayCommand.Make(common));
+        root.Add(ProbeCommand.Make());
         var operations = new OperationCommands(common, (command, lines) => examples[command] = lines);
         root.Add(operations.Node());
         root.Add(operations.Upgrade());

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Security.Cryptography;
 using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
@@ -91,12 +90,12 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             var to = HistoryOptions.Bound(parsed.GetValue(until), "--until", now);
             var isRedacted = parsed.GetValue(redact) || parsed.GetValue(secret) is not null;
             await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-            var key = isRedacted ? parsed.GetValue(secret) ?? Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) : null;
+            var redaction = isRedacted ? Redaction.WithKey(parsed.GetValue(secret)) : null;
             if (parsed.GetValue(bundle) == StandardOutput)
-                return await WriteBundleAsync(history, from, to, key, cancellationToken);
+                return await WriteBundleAsync(history, from, to, redaction, cancellationToken);
             var file = parsed.GetValue(bundle) ?? $"{(isRedacted ? "node" : await NodeNameAsync(history, cancellationToken))}-"
                 + $"{now:yyyyMMdd'T'HHmmss'Z'}{JournalBundle.Extension}";
-            var (first, last, fault) = await JournalBundle.ExportAsync(history, file, from, to, key, cancellationToken);
+            var (first, last, fault) = await JournalBundle.ExportAsync(history, file, from, to, redaction, cancellationToken);
             SayWithoutServices(fault);
             await Answer.WriteAsync(common, parsed, new BundleMade(file, new FileInfo(file).Length, first, last, isRedacted),
                 json => json.BundleMade, (made, output) => output.Write(
@@ -109,13 +108,13 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
     }
 
     private static async Task<int> WriteBundleAsync(
-        NodeHistory history, EventBound? since, EventBound? until, string? key, CancellationToken cancellationToken)
+        NodeHistory history, EventBound? since, EventBound? until, Redaction? redaction, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-");
         try
         {
             var file = Path.Combine(folder.FullName, "bundle");
-            SayWithoutServices((await JournalBundle.ExportAsync(history, file, since, until, key, cancellationToken)).WithoutServices);
+            SayWithoutServices((await JournalBundle.ExportAsync(history, file, since, until, redaction, cancellationToken)).WithoutServices);
             await using var made = File.OpenRead(file);
             await using var output = Console.OpenStandardOutput();
             await made.CopyToAsync(output, cancellationToken);

@@ -24,4 +24,6 @@ namespace Fabric.Cli;
 [JsonSerializable(typeof(TimelineShown))]
 [JsonSerializable(typeof(TraceAnswer))]
 [JsonSerializable(typeof(WhyAnswer))]
+[JsonSerializable(typeof(CheckReport))]
+[JsonSerializable(typeof(SupportBundleMade))]
 internal sealed partial class DiagnosticsJson : JsonSerializerContext;

@@ -83,7 +83,8 @@ public static class PeerFlows
 
     // The peer knows a routed packet by its sender's network, and routes it itself.
     private static ActionList ToPeer(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way, uint key, MacAddress? mac) => Through(network,
-        [network.IsRouted ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. Ends(network, way)], mac);
+        [network.IsRouted
+            ? FlowAction.Move(RegisterLayout.Network, OxmField.TunId[0, 31]) : FlowAction.SetField(OxmField.TunId, key), .. Ends(network, way)], mac);
 
     /// <summary>Sends a packet through the tunnel.</summary>
     /// <param name="tunnel">Sets the tunnel's key and ends.</param>

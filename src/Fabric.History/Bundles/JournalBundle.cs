@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
-using System.Security.Cryptography;
-using System.Text;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -36,17 +34,16 @@ public static class JournalBundle
     /// <summary>Writes a range of a journal and the state at its beginning, also while an agent uses the journal.</summary>
     /// <param name="since">Null, or before the journal's beginning: all that there is.</param>
     /// <param name="until">Null: up to now.</param>
-    /// <param name="secret">Names and addresses get pseudonyms made with it; null keeps them.</param>
+    /// <param name="redaction">Gives names and addresses pseudonyms; null keeps them.</param>
     /// <returns>The range's first and last ordering; and why the journal of Services is not in the bundle, null if it is, or if there is none.</returns>
     /// <exception cref="HistoryException">The range has no event, or the file exists.</exception>
     /// <exception cref="JournalException">The journal can't be read.</exception>
     public static async Task<(long First, long Last, string? WithoutServices)> ExportAsync(
-        NodeHistory history, string bundle, EventBound? since, EventBound? until, string? secret, CancellationToken cancellationToken)
+        NodeHistory history, string bundle, EventBound? since, EventBound? until, Redaction? redaction, CancellationToken cancellationToken)
     {
         if (File.Exists(bundle))
             throw new HistoryException($"{bundle} already exists");
         var range = await RangeAsync(history, since, until, cancellationToken);
-        var redaction = secret is null ? null : new Redaction(new Pseudonyms(SHA256.HashData(Encoding.UTF8.GetBytes(secret))));
         var (copy, ofServices) = ($"{bundle}.{Environment.ProcessId}.db", $"{bundle}.{Environment.ProcessId}.services.db");
         string? fault;
         try

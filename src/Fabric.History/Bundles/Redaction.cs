@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.Entities;
@@ -15,6 +17,18 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
     private readonly Dictionary<long, long> _texts = [];
     private readonly Dictionary<long, long> _causes = [];
+
+    /// <param name="secret">The same one gives the same pseudonyms; null: a random one.</param>
+    public static Redaction WithKey(string? secret) =>
+        new(new Pseudonyms(secret is null ? RandomNumberGenerator.GetBytes(32) : SHA256.HashData(Encoding.UTF8.GetBytes(secret))));
+
+    /// <summary>Makes <see cref="Redact"/> replace a name that no journal has.</summary>
+    /// <param name="kind">As in the pseudonym: <c>pod</c>, <c>ns</c>, <c>node</c>, <c>service</c> or <c>endpointslice</c>.</param>
+    /// <returns>The pseudonym.</returns>
+    public string Learn(string kind, string name) => Known(kind, name);
+
+    /// <summary>Replaces addresses, ids and the names learned so far in any text, such as a line of a log.</summary>
+    public string Redact(string text) => CookieText().Replace(Sentence(text), CookieOf);
 
     public void Learn(EventEnvelope e) => Event(e);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
@@ -8,6 +9,7 @@ public sealed record ObjectSelector(
 {
     private static readonly string[] s_operators = ["In", "NotIn", "Exists", "DoesNotExist"];
 
+    [JsonIgnore]
     public bool IsEmpty => MatchLabels is not { Count: > 0 } && MatchExpressions is not { IsEmpty: false };
 
     /// <exception cref="FormatException">It can't be read; the message names its path.</exception>

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.ExceptionServices;
 using Fabric.Datapath;
 using Fabric.Node.Options;
@@ -30,10 +29,9 @@ internal sealed class AgentService(NodeOptions options, AgentLog log, TimeProvid
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var version = Assembly.GetExecutingAssembly().GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
         try
         {
-            await new Agent(options, version, log, time).RunAsync(stoppingToken);
+            await new Agent(options, ThisVersion.Text, log, time).RunAsync(stoppingToken);
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {

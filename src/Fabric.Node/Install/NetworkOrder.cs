@@ -16,6 +16,9 @@ public static class NetworkOrder
     /// <summary>Plugins that call others, which they find by a file or a name.</summary>
     private static readonly string[] Callers = ["multus", "multus-shim"];
 
+    /// <summary>Whether runtimes read a file of this name.</summary>
+    public static bool IsConfiguration(string file) => Endings.Contains(Path.GetExtension(file));
+
     /// <summary>Why pods do not get the network of Fabric's configuration; null if they do.</summary>
     /// <param name="own">The path of Fabric's configuration.</param>
     /// <param name="chosen">The name of the network that the runtime is told to use; empty: that of the first file.</param>
@@ -28,7 +31,7 @@ public static class NetworkOrder
                 : $"pods don't get Fabric's network: CRI-O's cni_default_network is \"{chosen}\"; remove it, or set it to \"{Conflist.Network}\"";
         }
         var name = Path.GetFileName(own);
-        var files = Directory.GetFiles(Path.GetDirectoryName(own)!).Where(f => Endings.Contains(Path.GetExtension(f)))
+        var files = Directory.GetFiles(Path.GetDirectoryName(own)!).Where(IsConfiguration)
             .ToDictionary(f => Path.GetFileName(f), StringComparer.Ordinal);
         var first = files.Keys.Order(StringComparer.Ordinal).FirstOrDefault(name);
         if (string.CompareOrdinal(first, name) >= 0)

@@ -10,7 +10,8 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly RememberedValue<Dictionary<string, DetectedOption>> _last = new(
-        Path.Combine(raw.Text("state-dir")!, "detected-options.json"), DetectedOptionsJson.Default.DictionaryStringDetectedOption, "the detected CIDRs", report);
+        Path.Combine(raw.Text("state-dir")!, "detected-options.json"), DetectedOptionsJson.Default.DictionaryStringDetectedOption,
+            "the detected CIDRs", report);
 
     public static IEnumerable<string> WantedBy(RawOptions raw) => ClusterCidrDetector.Options.Where(name => raw.Text(name) == ClusterCidrDetector.Auto);
 

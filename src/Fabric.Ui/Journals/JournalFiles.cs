@@ -7,12 +7,12 @@ using Fabric.Messages;
 
 namespace Fabric.Ui.Journals;
 
-/// <summary>Journals and exported bundles that the user names.</summary>
+/// <summary>Journals, exported bundles and support bundles that the user names.</summary>
 internal sealed class JournalFiles : IJournalOrigin
 {
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-ui-"));
     private readonly string[] _given;
-    private string[]? _paths;
+    private (string Path, string Given)[]? _paths;
 
     public JournalFiles(string[] given) => _given = given;
 
@@ -20,30 +20,40 @@ internal sealed class JournalFiles : IJournalOrigin
 
     public async Task<JournalsNow> RenewAsync(ImmutableArray<NodeJournal> known, CancellationToken cancellationToken)
     {
-        _paths ??= await Task.WhenAll(_given.Select((path, index) => JournalBundle.IsOne(path)
-            ? Task.Run(() => JournalBundle.UnpackAsync(path, Path.Combine(_folder.Value.FullName, $"{index}"), cancellationToken), cancellationToken)
-            : Task.FromResult(path)));
+        _paths ??= [.. (await Task.WhenAll(_given.Select((given, index) => UnpackAsync(given, index, cancellationToken)))).SelectMany(paths => paths)];
         var open = ImmutableArray.CreateBuilder<NodeJournal>();
-        foreach (var (index, path) in _paths.Index())
+        foreach (var (path, given) in _paths)
         {
             // An agent may be writing it.
             var journal = known.FirstOrDefault(j => j.History.Path == path);
             if (journal is null || (await journal.History.Journal.ReadHorizonAsync(cancellationToken)).LastOrdering > journal.History.Horizon.LastOrdering)
-                journal = await OpenAsync(path, _given[index], cancellationToken);
+                journal = await OpenAsync(path, given, cancellationToken);
             if (open.Any(j => j.Node == journal.Node))
-                throw new CommandException(ExitCode.Usage, $"{_given[index]} is a second journal of {journal.Node}: give one for each node");
+                throw new CommandException(ExitCode.Usage, $"{given} is a second journal of {journal.Node}: give one for each node");
             open.Add(journal);
         }
         return new JournalsNow([.. open.OrderBy(j => j.Node)], ImmutableSortedDictionary<NodeName, string>.Empty);
     }
 
     public Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken) =>
-        Task.FromResult<ImmutableArray<ConnectionsAnswer>>([.. (_paths ?? []).Select(Beside).OfType<ConnectionsAnswer>().DistinctBy(a => a.Node)]);
+        Task.FromResult<ImmutableArray<ConnectionsAnswer>>(
+            [.. (_paths ?? []).Select(journal => Beside(journal.Path)).OfType<ConnectionsAnswer>().DistinctBy(a => a.Node)]);
 
     public void Dispose()
     {
         if (_folder.IsValueCreated)
             _folder.Value.Delete(recursive: true);
+    }
+
+    private async Task<IEnumerable<(string Path, string Given)>> UnpackAsync(string given, int index, CancellationToken cancellationToken)
+    {
+        if (!JournalBundle.IsOne(given))
+            return [(given, given)];
+        var folder = Path.Combine(_folder.Value.FullName, $"{index}");
+        var paths = await Task.Run(async () => SupportBundle.IsOne(given)
+            ? await SupportBundle.UnpackJournalsAsync(given, folder, cancellationToken)
+            : [await JournalBundle.UnpackAsync(given, folder, cancellationToken)], cancellationToken);
+        return paths.Select(path => (path, given));
     }
 
     private static async Task<NodeJournal> OpenAsync(string path, string given, CancellationToken cancellationToken)
@@ -61,7 +71,7 @@ internal sealed class JournalFiles : IJournalOrigin
     /// <summary>The agent's record of connections, which is in the journal's folder.</summary>
     private static ConnectionsAnswer? Beside(string journal)
     {
-        var file = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, "connections");
+        var file = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, SupportBundle.ConnectionsFile);
         try
         {
             return File.Exists(file) ? JsonSerializer.Deserialize(File.ReadAllBytes(file), AdminJson.Default.ConnectionsAnswer) : null;

@@ -26,6 +26,21 @@ public sealed class AddressTakeoverTests
     });
 
     [Fact]
+    public void A_pool_without_automatic_assignment_serves_only_those_who_request_it_or_have_its_address() => Play(async (world, api) =>
+    {
+        api.Service("any");
+        api.Service("by-address", ", loadBalancerIP: 192.0.2.5");
+        api.Service("by-pool", metadata: ", annotations: {metallb.io/address-pool: a-scarce}");
+        api.Service("running");
+        api.Show("running", """[{"ip": "192.0.2.6"}]""");
+        api.Pool("a-scarce", "192.0.2.0/29", ", autoAssign: false");
+        api.Pool("b-plenty", "198.51.100.0/24");
+        await world.Until(() =>
+            api.Shown("any").Length > 0 && api.Says("a-scarce").Length > 0 && api.Shown("by-pool").Length > 0 && api.Shown("by-address").Length > 0);
+        Assert.Equal(["198.51.100.1", "192.0.2.5", "192.0.2.1", "192.0.2.6"], ((string[])["any", "by-address", "by-pool", "running"]).Select(api.Shown));
+    });
+
+    [Fact]
     public void An_address_that_another_load_balancer_still_serves_is_not_assigned() => Play(async (world, api) =>
     {
         api.Service("theirs", ", loadBalancerClass: example.com/other");

@@ -25,7 +25,8 @@ public sealed class AdmissionPolicyLab : IDisposable
     {
         try
         {
-            LabCommand.Run(Path.Combine(LabKubernetes.Assets, "kubectl"), "--kubeconfig", kubeconfig, "--cache-dir", $"{kubeconfig}.cache", "--namespace=default",
+            LabCommand.Run(Path.Combine(LabKubernetes.Assets, "kubectl"), "--kubeconfig", kubeconfig, "--cache-dir", $"{kubeconfig}.cache",
+                target.StartsWith("secret/", StringComparison.Ordinal) ? "--namespace=fabric-system" : "--namespace=default",
                 "patch", target, "--dry-run=server", $"--subresource={subresource}", $"--type={type}", $"--patch={patch}");
             return null;
         }
@@ -71,15 +72,21 @@ public sealed class AdmissionPolicyLab : IDisposable
             spec: {type: LoadBalancer, loadBalancerClass: example.com/other, ports: [{port: 80}]}
             ---
             apiVersion: v1
+            kind: Secret
+            metadata: {name: fabric-remoting, namespace: fabric-system}
+            data: {authority: b2xk}
+            ---
+            apiVersion: v1
             kind: Pod
             metadata: {name: agent, namespace: fabric-system}
             spec: {nodeName: node-a, serviceAccountName: fabric-node, containers: [{name: main, image: none}]}
             """);
         var token = server.Kubectl("create", "token", "fabric-node", "--namespace=fabric-system", "--bound-object-kind=Pod", "--bound-object-name=agent").Trim();
         var kubeconfig = server.WriteKubeconfig("agent", $$"""{"token": "{{token}}"}""", isLocal: true);
-        foreach (var target in (string[])["node/node-a", "pod/on-node-a", "service/ours"])
+        foreach (var target in (string[])["node/node-a", "pod/on-node-a", "service/ours", "secret/fabric-remoting"])
         {
-            LabWait.Until(() => Patch(kubeconfig, target, "status", "merge", """{"metadata": {"annotations": {"a": "b"}}}""")
+            LabWait.Until(() => Patch(kubeconfig, target, target.StartsWith("secret/", StringComparison.Ordinal) ? "" : "status", "merge",
+                """{"metadata": {"annotations": {"a": "b"}}}""")
                 ?.Contains("a Fabric agent", StringComparison.Ordinal) == true, $"the policy for {target} is in effect", TimeSpan.FromMinutes(1));
         }
         return (server, kubeconfig);
@@ -121,6 +128,8 @@ public sealed class AdmissionPolicyTests(AdmissionPolicyLab lab) : IClassFixture
     [InlineData("service/ours", "status", "merge", """{"metadata": {"labels": {"a": "b"}}}""", "only a Service's status.loadBalancer")]
     [InlineData("service/ours", "status", "merge", """{"status": {"loadBalancer": {"ingress": [{"hostname": "a.example"}]}}}""", "only IP addresses")]
     [InlineData("service/ours", "status", "merge", """{"status": {"loadBalancer": {"ingress": [{"ip": "198.51.100.1"}]}}}""", "loadBalancerCidrs")]
+    [InlineData("secret/fabric-remoting", "", "merge", """{"data": {"authority": "bmV3"}}""", "not replace it")]
+    [InlineData("secret/fabric-remoting", "", "merge", """{"data": null}""", "not replace it")]
     public void An_agent_may_do_nothing_else(string target, string subresource, string type, string patch, string refusal) =>
         Assert.Contains(refusal, lab.Patch(target, subresource, type, patch), StringComparison.Ordinal);
 }

@@ -3,9 +3,9 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Nodes that have the image under the two names of docs/install/helm.md.</summary>
-public sealed class HelmLab : KubeletLab
+public class HelmLab : KubeletLab
 {
-    protected override string? Missing => base.Missing ?? HelmTool.Missing;
+    protected override string? Missing => base.Missing ?? HelmTool.Missing ?? LabKubeadm.Missing;
 
     protected override void Load(LabContainerd runtime)
     {
@@ -30,6 +30,7 @@ public sealed class HelmTests(HelmLab lab) : IClassFixture<HelmLab>
     public Task No_operation_of_Helm_loses_the_clusters_data_until_it_is_deleted() => lab.TestAsync(async () =>
     {
         var manual = new Manual(lab.Cluster);
+        LabKubeadm.DescribeControllerManager(lab.Cluster, KubeletLab.ClusterCidr);
         manual.Run(Page, "Install");
         var pods = await lab.PodsAsync("web");
         var data = Data();

@@ -38,6 +38,10 @@ public class KubeletLab : IAsyncLifetime
 
     public LabUnderlay Underlay => _underlay!;
 
+    protected virtual string PodCidrs => ClusterCidr;
+
+    protected virtual string? ServiceCidrs => null;
+
     /// <summary>The reason to skip its tests, or null.</summary>
     protected virtual string? Missing => LabRequirements.Missing ?? LabKubernetes.MissingForNodes ?? LabContainerd.Missing
         ?? ImageLab.MissingImage ?? LabKubeProxy.Missing(KubeProxyMode.Nftables);
@@ -49,7 +53,7 @@ public class KubeletLab : IAsyncLifetime
         var underlay = _underlay = Keep(LabUnderlay.Create());
         underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
         underlay.ConnectOutside(OutsideAddress);
-        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, ClusterCidr));
+        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
         _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
         for (var i = 0; i < 2; i++)
             AddNode();

@@ -35,7 +35,7 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
     public async Task PutNodeAsync(EndToEndNode node)
     {
         await Api.CreateAsync(NodeObject.Resource, new NodeObject(
-            new ObjectMeta(node.Lab.Name), new NodeSpec([PodCidrOf(node)], [new Taint(StartupTaint, null, "NoSchedule")])), default);
+            new ObjectMeta(node.Lab.Name), new NodeSpec([.. PodCidrsOf(node)], [new Taint(StartupTaint, null, "NoSchedule")])), default);
         await Api.PatchAsync(NodeObject.Resource, null, node.Lab.Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(
             $$$"""
             {"status": {"addresses": [{"type": "Hostname", "address": "{{{node.Lab.Name}}}"}, {"type": "InternalIP", "address": "{{{node.Lab.Address}}}"}],
@@ -59,6 +59,8 @@ public abstract class KubernetesLab(int nodeCount, bool isStore, params (string 
             """);
         return Api.GetAsync(PodObject.Resource, "default", name, default);
     }
+
+    protected virtual IEnumerable<string> PodCidrsOf(EndToEndNode node) => [PodCidrOf(node)];
 
     /// <summary>The path of the kubeconfig with which a node's agent reaches the API.</summary>
     protected virtual string KubeconfigOf(EndToEndNode node, string user) => Server.KubeconfigFor(user);

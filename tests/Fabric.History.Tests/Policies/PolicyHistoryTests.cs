@@ -126,7 +126,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
             await using (var history = await NodeHistory.OpenAsync(_node.Path, s_none))
             {
                 var bundle = Path.Combine(folder.FullName, $"copy{JournalBundle.Extension}");
-                await JournalBundle.ExportAsync(history, bundle, null, null, "secret", s_none);
+                await JournalBundle.ExportAsync(history, bundle, null, null, Redaction.WithKey("secret"), s_none);
                 path = await JournalBundle.UnpackAsync(bundle, Path.Combine(folder.FullName, "there"), s_none);
             }
             await using var there = await NodeHistory.OpenAsync(path, s_none);

@@ -48,7 +48,8 @@ public sealed class DetectedOptionsTests : IDisposable
     {
         AddPod("component", "kube-controller-manager", "--cluster-cidr=10.1.0.0/16");
         AddPod("component", "kube-apiserver", "--service-cluster-ip-range=10.96.0.0/24");
-        _cluster.Add(null, ServiceCidrObject.Resource, new ServiceCidrObject(new ObjectMeta("kubernetes"), new ServiceCidrSpec(["10.96.0.0/24", "fd00:96::/112"])));
+        _cluster.Add(null, ServiceCidrObject.Resource,
+            new ServiceCidrObject(new ObjectMeta("kubernetes"), new ServiceCidrSpec(["10.96.0.0/24", "fd00:96::/112"])));
         _cluster.Add(null, ServiceCidrObject.Resource, new ServiceCidrObject(new ObjectMeta("more"), new ServiceCidrSpec(["10.96.0.0/16"])));
 
         Assert.Equal("10.1.0.0/16 fabric 10.96.0.0/16,fd00:96::/112", await DetectAsync());
@@ -73,7 +74,8 @@ public sealed class DetectedOptionsTests : IDisposable
         Assert.Null(await StartOptions.ReadAsync(Raw(), errors, "host", _ => { }, new FakeTimeProvider(), default));
 
         Assert.Equal(3, errors.Count);
-        Assert.Equal("--service-cidr is auto, but that needs the Kubernetes API (--kubernetes): set it to kube-apiserver's --service-cluster-ip-range", errors[1]);
+        Assert.Equal(
+            "--service-cidr is auto, but that needs the Kubernetes API (--kubernetes): set it to kube-apiserver's --service-cluster-ip-range", errors[1]);
     }
 
     private RawOptions Raw() => RawOptions.Merge(
@@ -108,6 +110,7 @@ public sealed class DetectedOptionsTests : IDisposable
             where T : class, IApiObject => IsDown
             ? throw new KubernetesException($"LIST {kind}", ApiFault.Unreachable, "connection refused", isSurelyUndone: true)
             : Task.FromResult(new ObjectPage<T>(
-                [.. _all.Where(o => o.Kind == kind.Kind && o.Selector == query.LabelSelector).Select(o => JsonSerializer.Deserialize(o.Json, kind.Json)!)], "1", null));
+                [.. _all.Where(o => o.Kind == kind.Kind && o.Selector == query.LabelSelector)
+                    .Select(o => JsonSerializer.Deserialize(o.Json, kind.Json)!)], "1", null));
     }
 }

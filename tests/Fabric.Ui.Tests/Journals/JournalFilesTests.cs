@@ -32,6 +32,22 @@ public sealed class JournalFilesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_support_bundle_is_read_as_its_nodes_journals_would_be()
+    {
+        var file = Path.Combine(_folder.FullName, "support.tar.gz");
+        using (var support = new SupportBundle())
+        {
+            File.Copy(Bundle, Path.Combine(support.FolderOf("node-a"), SupportBundle.JournalFile));
+            await File.WriteAllTextAsync(Path.Combine(support.FolderOf("node-without-journal"), "flows.txt"), "");
+            await support.SaveAsync(file, CancellationToken.None);
+        }
+
+        await using var source = await ShownStory.OpenAsync(file);
+
+        Assert.Equal(_story.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
+    }
+
+    [Fact]
     public async Task A_bundle_that_was_copied_in_part_is_named()
     {
         var part = Path.Combine(_folder.FullName, "part.gz");

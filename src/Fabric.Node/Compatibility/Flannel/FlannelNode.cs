@@ -12,7 +12,8 @@ internal static class FlannelNode
 
     private const string Prefix = "flannel.alpha.coreos.com/";
 
-    private static readonly (bool IsV6, string Address, string Data)[] s_devices = [(false, "public-ip", "backend-data"), (true, "public-ipv6", "backend-v6-data")];
+    private static readonly (bool IsV6, string Address, string Data)[] s_devices =
+        [(false, "public-ip", "backend-data"), (true, "public-ipv6", "backend-v6-data")];
 
     /// <returns>Null if flannel has never run on the node.</returns>
     /// <exception cref="FormatException">Fabric can't join what the annotations describe.</exception>
@@ -34,7 +35,8 @@ internal static class FlannelNode
             [.. blocks.Where(b => devices.Exists(d => d.Address.IsV6 == b.IsV6))], Key: devices[0].Link.Vni, VtepMacs: [.. devices.Select(d => d.Link.Mac)]);
     }
 
-    private static Cidr BlockOf(string text, ImmutableArray<Cidr> clusterCidrs) => Cidr.TryParse(text, null, out var block) && clusterCidrs.Any(c => c.Contains(block))
+    private static Cidr BlockOf(string text, ImmutableArray<Cidr> clusterCidrs) =>
+        Cidr.TryParse(text, null, out var block) && clusterCidrs.Any(c => c.Contains(block))
         ? block
         : throw new FormatException($"its pod CIDR {text} is not in --cluster-cidr {string.Join(',', clusterCidrs)}");
 

@@ -22,7 +22,8 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
         using var netlink = RouteNetlink.Open();
         string[] left =
         [
-            .. netlink.ListLinks().Where(link => link is { Kind: "bridge", Name: "cni0" } || link.Kind == "vxlan" && link.Name.StartsWith("flannel", StringComparison.Ordinal))
+            .. netlink.ListLinks()
+                .Where(link => link is { Kind: "bridge", Name: "cni0" } || link.Kind == "vxlan" && link.Name.StartsWith("flannel", StringComparison.Ordinal))
                 .Select(link => $"ip link delete {link.Name}"),
         ];
         if (left.Length > 0)

@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric check</c> and <c>fabric check upgrade</c></summary>
+internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
+{
+    public const string Name = "check";
+
+    /// <summary>So many nodes are checked at once, and by default no more.</summary>
+    private const int GroupSize = 20;
+
+    private readonly Option<string[]> _values = new("--values", "-f")
+    {
+        Description = "A values file of the Helm chart, with the image and options to check. Default: those that are installed", HelpName =
+            "FILE", Recursive = true,
+    };
+
+    private readonly Option<string?> _image =
+        new("--image") { Description = "The image to check. It overrides the values", HelpName = "IMAGE", Recursive = true };
+
+    private readonly Option<string?> _nodes = new("--nodes")
+    {
+        Description = $"The nodes to check. Default: at most {GroupSize}; --all-nodes checks all", HelpName = "NAME[,…]", Recursive = true,
+    };
+
+    private readonly Option<int> _timeout = new("--pod-timeout")
+    {
+        Description = "How long a test pod may take to start", HelpName = "SECONDS", DefaultValueFactory = _ => 60, Recursive = true,
+    };
+
+    public Command Make(Action<Command, string[]> examples)
+    {
+        var upgrade = new Command("upgrade",
+            $"""
+            Lets a new image replay each node's journal, and lists the flows and verdicts that it would change. Nothing is upgraded.
+
+            Exit code {ExitCode.Wrong}: the new version refuses the options or a journal, or would cut a connection.
+            """);
+        upgrade.SetAction((parsed, cancellationToken) => RunAsync(parsed, isUpgrade: true, cancellationToken));
+        var check = new Command(Name,
+            $"""
+            Checks whether a cluster can run Fabric. Once Fabric is installed, it also sends packets between test pods.
+            Exit code {ExitCode.Wrong}: a check failed.
+
+            It runs on your machine, and takes kubectl's connection options such as --context. It deletes its pods when it ends.
+            """)
+        {
+            _values, _image, _nodes, _timeout, upgrade,
+        };
+        check.SetAction((parsed, cancellationToken) => RunAsync(parsed, isUpgrade: false, cancellationToken));
+        examples(check, ["fabric check -f values.yaml", "fabric check", "fabric check --nodes node-a,node-b --verbose"]);
+        examples(upgrade, ["fabric check upgrade --image registry.example/fabric:0.2.0", "fabric check upgrade -f values.yaml --all-nodes -o json"]);
+        return check;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, bool isUpgrade, CancellationToken cancellationToken)
+    {
+        if (parsed.GetValue(_timeout) is < 1 or > 900)
+            throw new CommandException(ExitCode.Usage, $"--pod-timeout {parsed.GetValue(_timeout)}: give 1 to 900 seconds");
+        var api = new KubectlReader(kubectl);
+        var installation = await InstallationAsync(parsed, isUpgrade, cancellationToken);
+        string[] named = parsed.GetValue(_nodes)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            ?? (parsed.GetValue(common.Node) is { } one ? [one] : []);
+        var all = await ClusterNode.ListAsync(api, named, cancellationToken);
+        var nodes = named.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
+        WaitingLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
+        var cluster = new ClusterChecks(kubectl, api);
+        (installation, var results) = await cluster.RunAsync(installation, nodes, cancellationToken);
+        var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
+        var upgrade = new UpgradeChecks(run);
+        // Without CIDRs the options are incomplete.
+        if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
+        {
+            foreach (var group in Groups([.. nodes.Where(node => !node.IsSilent)]))
+                results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, cluster, group));
+        }
+        var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results], isUpgrade
+            ? upgrade.Changes : null);
+        await Answer.WriteAsync(common, parsed, report, json => json.CheckReport, (r, output) => CheckView.Write(r, parsed.GetValue(common.Verbose), output));
+        return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
+    }
+
+    private static async Task<List<CheckResult>> CheckAsync(CheckRun run, ClusterChecks cluster, ClusterNode[] group)
+    {
+        var onNodes = new NodeChecks(run).RunAsync(group);
+        var betweenPods = new PodChecks(run).RunAsync([.. group.Where(node => cluster.HasReadyAgent(node.Name))]);
+        // Both must have cleaned up before a failure of either ends the command.
+        return [.. (await Task.WhenAll(onNodes, betweenPods)).SelectMany(results => results)];
+    }
+
+    private async Task<Installation> InstallationAsync(ParseResult parsed, bool isUpgrade, CancellationToken cancellationToken)
+    {
+        var files = parsed.GetValue(_values) ?? [];
+        if (isUpgrade && files.Length == 0 && parsed.GetValue(_image) is null)
+            throw new CommandException(ExitCode.Usage, "name the new version: --image IMAGE, or -f with your new Helm values");
+        var installation = files.Aggregate(await Installation.ReadAsync(kubectl, cancellationToken), (before, file) => before.WithValues(file));
+        if (isUpgrade && !installation.IsInstalled)
+            throw new CommandException(ExitCode.Usage, "Fabric is not installed in this cluster, so there is nothing to upgrade: run fabric check");
+        return installation with
+        {
+            Image = parsed.GetValue(_image) ?? installation.Image
+                ?? throw new CommandException(ExitCode.Usage, "Fabric is not installed yet, so name its image: --image IMAGE, or -f with your Helm values"),
+        };
+    }
+
+    /// <summary>Nodes of one pool have similar names, so evenly spaced ones cover most pools.</summary>
+    private static ImmutableArray<ClusterNode> Sample(ImmutableArray<ClusterNode> nodes) =>
+        nodes.Length <= GroupSize ? nodes : [.. Enumerable.Range(0, GroupSize).Select(i => nodes[i * nodes.Length / GroupSize])];
+
+    /// <summary>Groups of equal size, so that no node is left without a peer.</summary>
+    private static IEnumerable<ClusterNode[]> Groups(ClusterNode[] nodes)
+    {
+        var count = (nodes.Length + GroupSize - 1) / GroupSize;
+        return nodes.Index().GroupBy(n => n.Index % count, n => n.Item).Select(group => group.ToArray());
+    }
+}
+
+/// <summary>What all checks of one run share.</summary>
+internal sealed record CheckRun(Kubectl Kubectl, Installation Installation, TimeSpan PodTimeout, CancellationToken Interrupted)
+{
+    public string Token { get; } = $"fabric-check-{Guid.NewGuid():N}";
+}

@@ -1,0 +1,57 @@
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>A report for people: one row for each check, and then the details of what is wrong.</summary>
+internal static class CheckView
+{
+    private const int MaxLinesPerList = 10;
+
+    public static void Write(CheckReport report, bool isVerbose, TextWriter output)
+    {
+        var table = new Table("CHECK", "RESULT", "NODES", "DETAIL");
+        var checks = report.Results.GroupBy(result => result.Check).ToList();
+        foreach (var results in checks.SelectMany(check => isVerbose ? check.Select(result => new[] { result }) : [[.. check]]))
+        {
+            var worst = results.MaxBy(result => result.Status)!;
+            table.Add(worst.Check, worst.Status == CheckStatus.Failed ? "FAILED" : worst.Status.ToString().ToLowerInvariant(),
+                NodesOf(results.Where(result => result.Status == worst.Status)), worst.Status < CheckStatus.Warning ? worst.Message : "see below");
+        }
+        table.Write(output);
+        foreach (var (node, change) in report.Changes ?? new Dictionary<string, DryRunReport>())
+        {
+            string[] lines =
+            [
+                .. change.Verdicts.Select(v => $"{v.Connection}\n    now:   {v.Before}\n    after: {v.After}"),
+                .. change.Removed.Select(flow => $"- {flow}"), .. change.Added.Select(flow => $"+ {flow}"),
+            ];
+            WriteList($"changes on {node}", lines, isVerbose, output);
+        }
+        foreach (var check in checks)
+        {
+            var problems = check.Where(result => result.Status >= CheckStatus.Warning).ToList();
+            WriteList(check.Key, [.. problems.GroupBy(p => p.Message)
+                .Select(same => NodesOf(same) is { Length: > 0 } nodes ? $"{nodes}: {same.Key}" : same.Key)], isVerbose, output);
+            foreach (var remedy in problems.Select(p => p.Remedy).OfType<string>().Distinct().Take(isVerbose ? int.MaxValue : MaxLinesPerList))
+                output.Write($"  remedy: {remedy}\n");
+        }
+        var counts = checks.CountBy(check => check.Max(result => result.Status)).OrderBy(count => count.Key);
+        output.Write($"\n{string.Join(", ", counts.Select(c => $"{c.Value} {(c.Key == CheckStatus.Warning ? "with warnings" : c.Key.ToString().ToLowerInvariant())}"))}\n");
+    }
+
+    private static void WriteList(string heading, string[] lines, bool isVerbose, TextWriter output)
+    {
+        if (lines.Length > 0)
+            output.Write($"\n{heading}\n");
+        foreach (var line in isVerbose ? lines : lines.Take(MaxLinesPerList))
+            output.Write($"  {line}\n");
+        if (!isVerbose && lines.Length > MaxLinesPerList)
+            output.Write($"  and {lines.Length - MaxLinesPerList} more; --verbose shows all\n");
+    }
+
+    private static string NodesOf(IEnumerable<CheckResult> results) => results.Select(result => result.Node).OfType<string>().Distinct().ToList() switch
+    {
+        { Count: <= 3 } few => Words.List(few),
+        var many => $"{many[0]} and {many.Count - 1} more",
+    };
+}

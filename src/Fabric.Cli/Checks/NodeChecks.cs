@@ -1,0 +1,44 @@
+using System.Text.Json;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Inspects each node from a pod on its host network. That works before the installation, and while an agent can't start.</summary>
+internal sealed class NodeChecks(CheckRun run)
+{
+    public async Task<List<CheckResult>> RunAsync(ClusterNode[] nodes)
+    {
+        await using var objects = TemporaryObjects.Privileged(run.Kubectl, run.Installation, run.Interrupted);
+        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
+        var reports = await Task.WhenAll(nodes.Select((node, i) => InspectAsync(node, pods[i], nodes)));
+        List<CheckResult> results = [.. nodes.SelectMany((node, i) => reports[i].Results.Select(result => result with { Node = node.Name }))];
+        // An agent, or the plugin that it is to join, has the ports already.
+        if (run.Installation.Options.Any(o => o is { Key: "flannel-peers" or "k-vswitch-peers" } && o.Value.Equals("on", StringComparison.OrdinalIgnoreCase)))
+            return results;
+        var unused = nodes.Index().Where(n => n.Item.Agent is null && reports[n.Index].Underlay is not null);
+        return [.. results,
+            .. await new UnderlayChecks(run).RunAsync([.. unused.Select(n => new UnderlayHost(n.Item.Name, pods[n.Index], reports[n.Index].Underlay!))])];
+    }
+
+    /// <summary>The result for a <c>fabric-node</c> that has printed no report.</summary>
+    public static CheckResult Refusal(string check, int exitCode, string error) => CheckResult.Fail(exitCode == ExitCode.Usage ? "options" : check,
+        string.Join("; ", error.Split('\n').Where(line => !line.StartsWith("command terminated", StringComparison.Ordinal)))
+            .Replace("fabric-node: ", "", StringComparison.Ordinal).Replace(" in /dev/stdin", "", StringComparison.Ordinal)
+                .Replace("/dev/stdin: ", "", StringComparison.Ordinal),
+        null);
+
+    private async Task<NodeReport> InspectAsync(ClusterNode node, TemporaryPod pod, ClusterNode[] group)
+    {
+        if (pod.Fault is not null)
+            return new NodeReport([CheckResult.Fail("host-pods", $"the pod that inspects the node does not run: {pod.Fault}", null)], null);
+        string[] command =
+        [
+            "fabric-node", "check", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot, .. node.Addresses.Select(a => $"--node-address={a}"),
+            .. group.Where(other => other != node).SelectMany(other => other.Addresses).Select(a => $"--peer-address={a}"),
+            .. run.Installation.HasOvsPods && node.Agent is null ? ["--installs-ovs"] : Array.Empty<string>(),
+        ];
+        var (exitCode, output, error) = await run.Kubectl.TryAsync(pod.Exec(command), run.Interrupted, run.Installation.ConfigurationFor(node.Name));
+        return output.StartsWith('{')
+            ? JsonSerializer.Deserialize(output, CheckJson.Default.NodeReport)! : new NodeReport([Refusal("host-pods", exitCode, error)], null);
+    }
+}

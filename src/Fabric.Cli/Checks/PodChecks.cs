@@ -1,0 +1,71 @@
+using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>After the installation: sends packets between test pods, and traces the same packets through the nodes' flows.</summary>
+internal sealed class PodChecks(CheckRun run)
+{
+    private const string Pods = "test-pods", Service = "echo";
+
+    private readonly KubectlReader _api = new(run.Kubectl);
+
+    public async Task<List<CheckResult>> RunAsync(ClusterNode[] nodes)
+    {
+        if (nodes.Length == 0)
+            return [];
+        await using var objects = TemporaryObjects.Restricted(run.Kubectl, run.Installation, run.Interrupted);
+        var dns = HasDnsAsync();
+        var pods = await objects.StartAsync(
+            [objects.New("v1", "Service", Service, ServiceSpec()), objects.New("networking.k8s.io/v1", "NetworkPolicy", "isolated", PolicySpec())],
+            [.. nodes.SelectMany(node => ((string[])["open", "isolated"]).Select(role => (role, PodSpecs.Restricted(run.Installation, node.Name))))],
+                run.PodTimeout);
+        var pairs = nodes.Zip(pods.Chunk(2), (node, own) => (Node: node, Open: own[0], Isolated: own[1], Fault: own[0].Fault ?? own[1].Fault)).ToList();
+        List<CheckResult> results =
+            [.. pairs.Select(pair => (pair.Fault is null ? CheckResult.Pass(Pods, $"have the addresses {Words.List(pair.Open.Addresses)} and others")
+            : CheckResult.Fail(Pods, $"a test pod does not run: {pair.Fault}", null)) with { Node = pair.Node.Name })];
+        var running = pairs.Where(pair => pair.Fault is null).ToList();
+        var sessions =
+            running.SelectMany(pair => new[] { pair.Open, pair.Isolated }).ToDictionary(pod => pod, pod => new ProbeSession(run.Kubectl, pod, run.Token));
+        try
+        {
+            var listening = Task.WhenAll(sessions.Values.Select(session => session.ListenAsync(PodProbes.Listeners, run.Interrupted)));
+            var service = await _api.GetAsync(ServiceObject.Resource, objects.Namespace, Service, run.Interrupted);
+            var mtus = sessions.Keys.Zip(await listening).ToDictionary(pod => pod.First, pod => pod.Second.Mtu);
+            var plan = new PodProbes(
+                [.. running.Select(pair => new TestNode(pair.Node.Name, pair.Open, pair.Isolated, mtus[pair.Open]))],
+                [.. (service.Spec?.ClusterIPs ?? []).Select(ip => IpAddress.Parse(ip))], await dns ? $"{Service}.{objects.Namespace}.svc" : null,
+                hasPolicies: !"off".Equals(run.Installation.Options.GetValueOrDefault("network-policy"), StringComparison.OrdinalIgnoreCase));
+            var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async own =>
+                own.Zip(await sessions[own.Key].SendAsync(own.Select(probe => probe.Probe), run.Interrupted))));
+            // Afterwards, so that the journals have the policy and the endpoints that the packets met.
+            await using var traces = await PodTraces.FetchAsync(run, [.. running.Select(pair => pair.Node)]);
+            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(own => own)]);
+            return [.. results, .. await diagnosis.ExplainAsync(traces.TraceAsync), .. plan.Skipped, .. traces.Results];
+        }
+        finally
+        {
+            foreach (var session in sessions.Values)
+                session.Dispose();
+        }
+    }
+
+    /// <summary>CoreDNS keeps kube-dns's label in every distribution.</summary>
+    private async Task<bool> HasDnsAsync() =>
+        !(await _api.ListAsync(ServiceObject.Resource, new ObjectQuery("kube-system", "k8s-app=kube-dns"), 0, null, null, run.Interrupted)).Items.IsEmpty;
+
+    private static JsonNode ServiceSpec() => JsonNode.Parse($$$"""
+        {
+          "selector": {"{{{TemporaryObjects.RoleLabel}}}": "open"}, "ipFamilyPolicy": "PreferDualStack",
+          "ports": [{"name": "tcp", "port": {{{PodProbes.Port}}}}, {"name": "udp", "port": {{{PodProbes.Port}}}, "protocol": "UDP"}]
+        }
+        """)!;
+
+    private static JsonNode PolicySpec() => JsonNode.Parse($$$"""
+        {
+          "podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "isolated"}},
+          "ingress": [{"from": [{"podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "open"} } }], "ports": [{"port": {{{PodProbes.Port}}}}]}]
+        }
+        """)!;
+}

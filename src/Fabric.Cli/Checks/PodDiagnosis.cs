@@ -1,0 +1,88 @@
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Compares what happened to each probe with its trace. If the flows deliver a packet that was lost, the fault is outside of Fabric.</summary>
+/// <param name="options">The agent's.</param>
+internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, IReadOnlyList<(PodProbe Sent, ProbeResult Result)> probes)
+{
+    private string Overlay => options.GetValueOrDefault("overlay", "vxlan").ToLowerInvariant() switch
+    {
+        "gre" => "IP protocol 47 (GRE)",
+        var kind => $"UDP port {options.GetValueOrDefault("overlay-port", kind == "geneve" ? "6081" : "4789")}",
+    };
+
+    public async Task<List<CheckResult>> ExplainAsync(Func<PodProbe, Task<ProbeTrace?>> trace)
+    {
+        var results = new List<CheckResult>();
+        foreach (var (sent, result) in probes)
+            results.Add(Explain(sent, result, await trace(sent)) with { Node = sent.Node });
+        return results;
+    }
+
+    private CheckResult Explain(PodProbe sent, ProbeResult result, ProbeTrace? trace)
+    {
+        var (check, probe) = (sent.Check, sent.Probe);
+        var packet = Describe(sent);
+        var verify = $"kubectl fabric --node {sent.Node} verify";
+        if (result.Error is null == (probe.Kind != ProbeKind.TcpDenied))
+        {
+            return trace is null || trace.IsAnswered == (result.Error is null) ? CheckResult.Pass(check, Summary(sent))
+                : CheckResult.Warn(check, $"{packet} {(trace.IsAnswered ? "got no reply" : "got a reply")}, but the trace says: {trace.Verdict}", verify);
+        }
+        if (probe.Kind == ProbeKind.TcpDenied)
+            return CheckResult.Fail(check,
+                $"Fabric's fault: {packet} got a reply, although a policy forbids it{(trace is null ? "" : $". The trace says: {trace.Verdict}")}", verify);
+        if (trace is { IsAnswered: false })
+            return CheckResult.Fail(check, $"Fabric drops {packet}: {trace.Verdict}",
+                $"kubectl fabric --node {sent.Node} policies; kubectl fabric --node {sent.Node} status");
+        if (CauseOf(sent) is { } cause)
+            return CheckResult.Skip(check, $"it needs {cause}");
+        var lost = $"{packet}: {result.Error}";
+        if (probe.Kind == ProbeKind.Dns)
+            return CheckResult.Fail(check, lost, "kubectl get pods -n kube-system -l k8s-app=kube-dns");
+        if (trace is null)
+            return CheckResult.Fail(check, lost, verify);
+        if (trace.EndsAtHost)
+            return CheckResult.Fail(check, $"the host's fault: {lost}, although Fabric hands it to the host",
+                "check kube-proxy, and that the host's firewall forwards packets of fabric-gw");
+        if (sent.Peer == sent.Node || check is not (PodProbes.AcrossNodes or PodProbes.FullMtu))
+            return CheckResult.Fail(check, $"Fabric's fault: {lost}, although the journal's flows deliver it", verify);
+        return result.LargestBytes is { } largest
+            ? CheckResult.Fail(check,
+                $"the underlay's MTU is too small: pods' packets to {sent.Peer} are lost above {largest} bytes, and their MTU is {probe.PacketBytes}",
+                $"raise the underlay's MTU by {probe.PacketBytes - largest} bytes, or set the option mtu to {largest}")
+            : CheckResult.Fail(check, $"the underlay's fault: {lost}, although both nodes' flows deliver it", $"allow {Overlay} between all nodes");
+    }
+
+    /// <summary>The more basic check whose failure explains this one's, so that one fault is reported once.</summary>
+    private string? CauseOf(PodProbe sent)
+    {
+        string[] needs = sent.Check switch
+        {
+            PodProbes.SameNode or PodProbes.AcrossNodes => [],
+            PodProbes.Fragments => [PodProbes.SameNode, PodProbes.AcrossNodes, PodProbes.FullMtu],
+            PodProbes.Dns => [PodProbes.SameNode, PodProbes.AcrossNodes, PodProbes.Services],
+            _ => [PodProbes.SameNode, PodProbes.AcrossNodes],
+        };
+        return needs.FirstOrDefault(need => probes.Any(p => p.Sent.Check == need && p.Sent.Node == sent.Node && p.Result.Error is not null));
+    }
+
+    private static string Describe(PodProbe sent) => sent.Probe.Kind == ProbeKind.Dns ? $"the {sent.Probe.Address.Family} query for {sent.Probe.Name}"
+        : $"{(sent.Probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? "UDP" : "TCP")}{(sent.Probe.PacketBytes > 0 ? $" of {sent.Probe.PacketBytes} bytes" : "")} "
+            + $"to {sent.Probe.Address} port {sent.Probe.Port}{(sent.Peer is null ? "" : $" on {sent.Peer}")}";
+
+    private string Summary(PodProbe sent)
+    {
+        var families = string.Join(" and ",
+            probes.Where(p => p.Sent.Check == sent.Check).Select(p => p.Sent.Probe.Address.Family).Distinct().Order(StringComparer.Ordinal));
+        return sent.Check switch
+        {
+            PodProbes.FullMtu or PodProbes.Fragments => $"UDP of {sent.Probe.PacketBytes} bytes, {families}",
+            PodProbes.Services => $"TCP and UDP to a ClusterIP, {families}",
+            PodProbes.Dns => $"a Service's name resolves, {families}",
+            PodProbes.Policies => $"one port allowed and one denied, {families}",
+            _ => $"TCP, {families}",
+        };
+    }
+}

@@ -1,0 +1,76 @@
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>What the flows do to a probe.</summary>
+/// <param name="EndsAtHost">Whether the bridge hands it to the host, as it does for a Service that kube-proxy serves.</param>
+internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict);
+
+/// <summary>
+/// Traces probes as <c>fabric trace</c> does. The journals come through kubectl, because the network between the agents may be what is broken.
+/// </summary>
+internal sealed class PodTraces : IAsyncDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-check-");
+    private readonly PacketJudge _judge = PacketJudge.OfRecordedFlows();
+    private readonly CheckRun _run;
+    private JournalSet? _journals;
+
+    private PodTraces(CheckRun run) => _run = run;
+
+    /// <summary>A warning if there are no traces.</summary>
+    public List<CheckResult> Results { get; } = [];
+
+    public static async Task<PodTraces> FetchAsync(CheckRun run, ClusterNode[] nodes)
+    {
+        var traces = new PodTraces(run);
+        try
+        {
+            var journals = await JournalSet.OpenAsync(await Task.WhenAll(nodes.Select(traces.FetchAsync)), run.Interrupted);
+            traces._journals = journals;
+            await journals.GoToAsync(null, run.Interrupted);
+        }
+        catch (Exception e) when (e is CommandException or HistoryException or JournalException)
+        {
+            traces.Results.Add(
+                CheckResult.Warn("trace", $"the results are not compared with the flows: {e.Message}", "use the fabric command of the agents' version"));
+        }
+        catch
+        {
+            await traces.DisposeAsync();
+            throw;
+        }
+        return traces;
+    }
+
+    /// <returns>Null without the journals, and for a DNS query.</returns>
+    public async Task<ProbeTrace?> TraceAsync(PodProbe sent)
+    {
+        var probe = sent.Probe;
+        if (Results.Count > 0 || probe.Kind == ProbeKind.Dns)
+            return null;
+        var question = new PacketQuestion(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
+            probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? PacketProtocol.Udp : PacketProtocol.Tcp, (ushort)probe.Port, IsEstablished: false);
+        var exchange = await _judge.AskAsync(_journals!.Nodes, question, _run.Interrupted);
+        return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.End is JourneyEnd.ToHost, exchange.ToString());
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_journals is not null)
+            await _journals.DisposeAsync();
+        await _judge.DisposeAsync();
+        _folder.Delete(recursive: true);
+    }
+
+    private async Task<string> FetchAsync(ClusterNode node)
+    {
+        var bundle = Path.Combine(_folder.FullName, node.Name + JournalBundle.Extension);
+        // The range must have an event, and the test pods' attachments are in it.
+        await _run.Kubectl.SaveAsync(node.InAgent("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s"), bundle,
+            _run.Interrupted);
+        return await JournalBundle.UnpackAsync(bundle, Path.Combine(_folder.FullName, node.Name), _run.Interrupted);
+    }
+}

@@ -1,0 +1,78 @@
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay Underlay);
+
+/// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
+internal sealed class UnderlayChecks(CheckRun run)
+{
+    private const string OverlayPort = "overlay-port", AgentPort = "agent-port", PathMtu = "underlay-mtu";
+
+    public async Task<List<CheckResult>> RunAsync(UnderlayHost[] hosts)
+    {
+        var sessions = hosts.Select(host => new ProbeSession(run.Kubectl, host.Pod, run.Token)).ToList();
+        try
+        {
+            var ports = await Task.WhenAll(hosts.Select((host, i) => ListenAsync(host, sessions[i])));
+            int[] open = [.. Enumerable.Range(0, hosts.Length).Where(i => ports[i].Status == CheckStatus.Passed)];
+            var paths = open.Length < 2
+                ? [] : await Task.WhenAll(open.Select((i, at) => SendAsync(hosts[i], sessions[i], hosts[open[(at + 1) % open.Length]])));
+            return [.. ports, .. paths.SelectMany(results => results)];
+        }
+        finally
+        {
+            sessions.ForEach(session => session.Dispose());
+        }
+    }
+
+    private async Task<CheckResult> ListenAsync(UnderlayHost host, ProbeSession session)
+    {
+        var underlay = host.Underlay;
+        // With several NICs, a reply from the wildcard address could have another source than the request went to.
+        Listener[] listeners =
+        [
+            .. underlay.Addresses.Select(address => new Listener(IsUdp: true, underlay.OverlayPort, address))
+                .Concat(underlay.OtherPorts.Prepend(underlay.AgentPort).Select(port => new Listener(IsUdp: false, port))).Where(listener => listener.Port > 0),
+        ];
+        var errors = (await session.ListenAsync(listeners, run.Interrupted)).ListenerErrors;
+        string[] names = [.. listeners.Select(listener => $"{(listener.IsUdp ? "UDP" : "TCP")} {listener.Port}")];
+        string[] taken = [.. names.Zip(errors).Where(port => port.Second is not null).Select(port => $"{port.First}: {port.Second}").Distinct()];
+        return (taken.Length == 0 ? CheckResult.Pass("free-ports", string.Join(", ", names.Distinct()))
+            : CheckResult.Fail("free-ports", string.Join("; ", taken),
+                "stop the program that has the port (ss -tulpn), or choose another port")) with { Node = host.Node };
+    }
+
+    private async Task<IEnumerable<CheckResult>> SendAsync(UnderlayHost from, ProbeSession session, UnderlayHost to)
+    {
+        var (own, peer) = (from.Underlay, to.Underlay);
+        // The agent tunnels over the first family that both nodes have.
+        if (peer.Addresses.Where(a => own.Addresses.Any(o => o.IsV6 == a.IsV6)).ToList() is not [var address, ..])
+            return [CheckResult.Fail(OverlayPort, $"it has no IP family in common with {to.Node}", "give all nodes an address of one family") with { Node =
+                from.Node }];
+        var size = Math.Min(own.PacketBytes, peer.PacketBytes);
+        Probe[] probes = [new(ProbeKind.Tcp, address, peer.AgentPort), new(ProbeKind.UdpWhole, address, peer.OverlayPort, size)];
+        probes = [.. probes.Where(probe => probe.Port > 0)];
+        var results = probes.Zip(await session.SendAsync(probes, run.Interrupted)).ToDictionary(sent => sent.First.Kind, sent => sent.Second);
+        var target = $"{to.Node} ({address})";
+        var (tcp, udp) = (results.GetValueOrDefault(ProbeKind.Tcp), results.GetValueOrDefault(ProbeKind.UdpWhole));
+        CheckResult[] found =
+        [
+            udp is null ? CheckResult.Skip(OverlayPort, "GRE is checked only after the installation")
+            : udp is { Error: not null, LargestBytes: null }
+                ? CheckResult.Fail(OverlayPort, $"UDP port {peer.OverlayPort} of {target} is blocked: {udp.Error}",
+                    $"allow UDP port {peer.OverlayPort} between all nodes")
+                : CheckResult.Pass(OverlayPort, $"UDP {peer.OverlayPort} is open between nodes"),
+            udp is { LargestBytes: { } largest }
+                ? CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
+                    $"raise the underlay's MTU, or set the option mtu to {largest - own.OverheadBytes}")
+                : udp is { Error: null } ? CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes")
+                : CheckResult.Skip(PathMtu, "it needs the overlay port"),
+            tcp is null ? CheckResult.Skip(AgentPort, "remoting-address is off")
+            : tcp.Error is null ? CheckResult.Pass(AgentPort, $"TCP {peer.AgentPort} is open between nodes")
+            : CheckResult.Fail(AgentPort, $"TCP port {peer.AgentPort} of {target} is blocked: {tcp.Error}",
+                $"allow TCP port {peer.AgentPort} between all nodes"),
+        ];
+        return found.Select(result => result with { Node = from.Node });
+    }
+}

@@ -1,0 +1,55 @@
+using System.Text.Json;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Runs the new image's <c>fabric-node dry-run</c> on each node, with the node's files mounted read-only.</summary>
+internal sealed class UpgradeChecks(CheckRun run)
+{
+    private const string Replay = "journal-replay";
+
+    public SortedDictionary<string, DryRunReport> Changes { get; } = new(StringComparer.Ordinal);
+
+    public async Task<List<CheckResult>> RunAsync(ClusterNode[] group)
+    {
+        ClusterNode[] nodes = [.. group.Where(node => node.Agent is not null)];
+        if (nodes.Length == 0)
+            return [];
+        await using var objects = TemporaryObjects.Privileged(run.Kubectl, run.Installation, run.Interrupted);
+        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
+        var results = new List<CheckResult>();
+        foreach (var (node, (report, fault)) in nodes.Zip(await Task.WhenAll(nodes.Zip(pods, ReplayAsync))))
+        {
+            if (report is not null)
+                Changes[node.Name] = report;
+            results.AddRange((report is null ? [fault!] : ResultsOf(report)).Select(result => result with { Node = node.Name }));
+        }
+        return results;
+    }
+
+    private async Task<(DryRunReport? Report, CheckResult? Fault)> ReplayAsync(ClusterNode node, TemporaryPod pod)
+    {
+        if (pod.Fault is not null)
+            return (null, CheckResult.Fail(Replay, $"the new image does not run: {pod.Fault}", null));
+        var (exitCode, output, error) = await run.Kubectl.TryAsync(
+            pod.Exec("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot), run.Interrupted,
+                run.Installation.ConfigurationFor(node.Name));
+        return exitCode == 0 ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null) : (null, NodeChecks.Refusal(Replay, exitCode, error));
+    }
+
+    private static CheckResult[] ResultsOf(DryRunReport report)
+    {
+        var isSame = report.Added.IsEmpty && report.Removed.IsEmpty;
+        var cut = report.Verdicts.Count(verdict => verdict.IsCut);
+        return
+        [
+            CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
+            CheckResult.Pass("flows", isSame
+                ? $"none of {report.Flows} changes" : $"{report.Removed.Length} removed and {report.Added.Length} added, making {report.Flows}"),
+            cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
+            : !report.Verdicts.IsEmpty
+                ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)
+            : CheckResult.Pass("verdicts", isSame ? "none changes" : $"none of {report.Connections} changes"),
+        ];
+    }
+}

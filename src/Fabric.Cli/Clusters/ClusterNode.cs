@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>A Linux node of the cluster.</summary>
+/// <param name="Agent">The name of its agent's pod; null if it has none.</param>
+internal sealed record ClusterNode(NodeObject Object, string? Agent)
+{
+    public string Name => Object.Metadata.Name!;
+
+    public ImmutableArray<IpAddress> Addresses => (Object with
+    {
+        Status = new NodeStatus([.. (Object.Status?.Addresses ?? []).Where(a => a.Type == "InternalIP")]),
+    }).AddressesOfNode();
+
+    /// <summary>A node without a network plugin is NotReady too, but its kubelet reports that.</summary>
+    public bool IsSilent => !(Object.Status?.Conditions ?? []).Any(c => c is { Type: "Ready", Status: not "Unknown" });
+
+    /// <param name="names">Empty: all.</param>
+    /// <exception cref="CommandException">One of the names is no Linux node's.</exception>
+    public static async Task<ImmutableArray<ClusterNode>> ListAsync(
+        IKubernetesReader api, IReadOnlyCollection<string> names, CancellationToken cancellationToken)
+    {
+        var nodes = api.ListAsync(NodeObject.Resource, new ObjectQuery(LabelSelector: "kubernetes.io/os!=windows"), 0, null, null, cancellationToken);
+        var pods = api.ListAsync(PodObject.Resource, new ObjectQuery(AgentPods.Namespace, AgentPods.Selector), 0, null, null, cancellationToken);
+        await Task.WhenAll(nodes, pods);
+        var agents = (await pods).Items.ToLookup(pod => pod.Spec?.NodeName, pod => pod.Metadata.Name);
+        ImmutableArray<ClusterNode> all = [.. (await nodes).Items.Select(node => new ClusterNode(node, agents[node.Metadata.Name].FirstOrDefault()))];
+        if (names.Except(all.Select(node => node.Name)).FirstOrDefault() is { } unknown)
+            throw new CommandException(ExitCode.Usage, $"--nodes: the cluster has no Linux node {unknown}; see kubectl get nodes");
+        return names.Count == 0 ? all : [.. all.Where(node => names.Contains(node.Name))];
+    }
+
+    /// <summary>kubectl's arguments to run a command in the agent's container.</summary>
+    public string[] InAgent(params string[] command) => ["exec", "-n", AgentPods.Namespace, Agent!, "-c", "fabric-node", "--", .. command];
+}

@@ -1,0 +1,110 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cli;
+
+/// <summary>Fabric's image and options in a cluster: as it is installed, or as Helm values would install it.</summary>
+/// <param name="Image">Null until something names it.</param>
+/// <param name="Options">The agent's, by name.</param>
+internal sealed record Installation(string? Image, ImmutableArray<string> PullSecrets, ImmutableSortedDictionary<string, string> Options)
+{
+    /// <summary>The chart's defaults, as far as checks depend on them.</summary>
+    private static readonly Installation s_chart =
+        new(null, [], ClusterCidrDetector.Options.ToImmutableSortedDictionary(name => name, _ => ClusterCidrDetector.Auto)
+        .Add("cluster-store", "kubernetes:").Add("kubernetes", "in-cluster").Add("metrics-address", "0.0.0.0:9441"));
+
+    public bool IsInstalled { get; private init; }
+
+    public bool HasOvsPods { get; private init; }
+
+    /// <summary>The chart's defaults if Fabric is not installed.</summary>
+    public static async Task<Installation> ReadAsync(Kubectl kubectl, CancellationToken cancellationToken)
+    {
+        var found = await kubectl.ReadAsync(
+            ["get", "-n", AgentPods.Namespace, "daemonset/fabric-node", "daemonset/fabric-ovs", "configmap/fabric-node", "--ignore-not-found", "-o", "json"],
+                cancellationToken);
+        var objects = found.Length == 0 ? [] : JsonNode.Parse(found)!["items"]!.AsArray().ToDictionary(o => $"{o!["kind"]}/{o["metadata"]!["name"]}");
+        if (objects.GetValueOrDefault("DaemonSet/fabric-node")?["spec"]!["template"]!["spec"] is not { } pod)
+            return s_chart;
+        var agent = pod["containers"]!.AsArray().FirstOrDefault(c => (string?)c!["name"] == "fabric-node") ?? pod["containers"]![0]!;
+        var options = Merge(ImmutableSortedDictionary<string, string>.Empty,
+            ParseYaml("the ConfigMap fabric-node", (string?)objects.GetValueOrDefault("ConfigMap/fabric-node")?["data"]?["fabric.yaml"] ?? ""));
+        foreach (var variable in agent["env"]?.AsArray() ?? [])
+        {
+            if ((string)variable!["name"]! is var name and not "FABRIC_CONFIG" && name.StartsWith("FABRIC_", StringComparison.Ordinal)
+                && variable["value"] is { } value)
+                options = options.SetItem(name["FABRIC_".Length..].ToLowerInvariant().Replace('_', '-'), (string)value!);
+        }
+        return new Installation((string)agent["image"]!, NamesIn(pod["imagePullSecrets"]), options)
+        {
+            IsInstalled = true, HasOvsPods = objects.ContainsKey("DaemonSet/fabric-ovs"),
+        };
+    }
+
+    /// <summary>Applies a values file of the chart.</summary>
+    /// <exception cref="CommandException">It can't be read.</exception>
+    public Installation WithValues(string file)
+    {
+        try
+        {
+            var values = ParseYaml(file, File.ReadAllText(file));
+            return this with
+            {
+                Image = values?["image"] is { } image ? ImageOf(image) : Image,
+                PullSecrets = values?["imagePullSecrets"] is { } secrets ? NamesIn(secrets) : PullSecrets,
+                Options = Merge(Options, values?["options"]),
+                HasOvsPods = (bool?)values?["ovs"]?["enabled"] ?? HasOvsPods,
+            };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(ExitCode.Usage, $"-f {file}: {e.Message}", e);
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new CommandException(ExitCode.Usage, $"-f {file}: image, imagePullSecrets, options or ovs has the wrong type; see helm show values", e);
+        }
+    }
+
+    /// <summary>The options as the agent's configuration file.</summary>
+    public string ConfigurationFor(string node) =>
+        new JsonObject(Options.SetItem("node-name", node).Select(o => KeyValuePair.Create(o.Key, (JsonNode?)o.Value))).ToJsonString();
+
+    /// <summary>A values file may set only the tag.</summary>
+    private string ImageOf(JsonNode image)
+    {
+        var current = Image ?? "fabric:dev";
+        var end = current.IndexOfAny([':', '@'], current.LastIndexOf('/') + 1) is >= 0 and var at ? at : current.Length;
+        var repository = image["repository"]?.ToString() ?? current[..end];
+        return image["digest"]?.ToString() is { Length: > 0 } digest ? $"{repository}@{digest}"
+            : image["tag"] is { } tag ? $"{repository}:{tag}"
+            : repository + current[end..];
+    }
+
+    private static ImmutableArray<string> NamesIn(JsonNode? references) => [.. (references?.AsArray() ?? []).Select(r => (string?)r?["name"]).OfType<string>()];
+
+    /// <summary>As in Helm, null removes an option.</summary>
+    private static ImmutableSortedDictionary<string, string> Merge(ImmutableSortedDictionary<string, string> options, JsonNode? changes) =>
+        (changes?.AsObject() ?? [])
+            .Aggregate(options, (all, option) => option.Value is null ? all.Remove(option.Key) : all.SetItem(option.Key, option.Value.GetValueKind() switch
+        {
+            JsonValueKind.True => "on",
+            JsonValueKind.False => "off",
+            JsonValueKind.Array => string.Join(',', option.Value.AsArray()),
+            _ => option.Value.ToString(),
+        }));
+
+    private static JsonObject? ParseYaml(string source, string text)
+    {
+        try
+        {
+            return YamlObjects.Read(text).Select(document => JsonObject.Create(document.Object)).FirstOrDefault();
+        }
+        catch (FormatException e)
+        {
+            throw new CommandException(ExitCode.Usage, $"{source}, {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using System.Text.Json;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cli;
+
+/// <summary>Reads objects through kubectl, so that every kind of login works that kubectl knows.</summary>
+internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
+{
+    public async Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
+        where T : class, IApiObject => (await ReadAsync(kind.Path(ns, name), cancellationToken)).Deserialize(kind.Json)!;
+
+    public async Task<ObjectPage<T>> ListAsync<T>(
+        ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion, CancellationToken cancellationToken)
+        where T : class, IApiObject
+    {
+        (string Name, string? Value)[] parameters =
+        [
+            ("labelSelector", query.LabelSelector), ("fieldSelector", query.FieldSelector), ("limit", limit > 0 ? $"{limit}" : null),
+            ("continue", continueFrom), ("resourceVersion", resourceVersion),
+        ];
+        var given = string.Join('&', parameters.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
+        var list = await ReadAsync($"{kind.Path(query.Namespace)}?{given}", cancellationToken);
+        var metadata = list.GetProperty("metadata");
+        return new ObjectPage<T>([.. list.GetProperty("items").EnumerateArray().Select(item => item.Deserialize(kind.Json)!)],
+            metadata.GetProperty("resourceVersion").GetString()!, metadata.TryGetProperty("continue", out var next) ? next.GetString() : null);
+    }
+
+    /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>.</exception>
+    /// <exception cref="CommandException">Any other failure.</exception>
+    public async Task<JsonElement> ReadAsync(string path, CancellationToken cancellationToken) =>
+        await kubectl.TryAsync(["get", "--raw", path], cancellationToken) switch
+        {
+            (0, var json, _) => JsonElement.Parse(json),
+            (_, _, var error) when error.Contains("(NotFound)", StringComparison.Ordinal) =>
+                throw new KubernetesException($"GET {path}", ApiFault.NotFound, error, isSurelyUndone: true),
+            (_, _, var error) => throw new CommandException(ExitCode.Unreachable, error),
+        };
+}

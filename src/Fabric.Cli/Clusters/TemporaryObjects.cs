@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Security.Cryptography;
+using System.Text.Json.Nodes;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>A pod that a command has started.</summary>
+/// <param name="Fault">Why it does not run; null if it does.</param>
+internal sealed record TemporaryPod(string Namespace, string Name, ImmutableArray<IpAddress> Addresses, string? Fault)
+{
+    /// <summary>kubectl's arguments to run a command in it.</summary>
+    public string[] Exec(params IEnumerable<string> command) => ["exec", "-i", "-n", Namespace, Name, "--", .. command];
+}
+
+/// <summary>The objects that one run of a command creates in one namespace. Disposing deletes them, also after Ctrl-C.</summary>
+internal sealed class TemporaryObjects : IAsyncDisposable
+{
+    public const string RunLabel = "fabric.cni.dev/check", RoleLabel = "fabric.cni.dev/role";
+
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The kubelet retries these, but they rarely heal by themselves.</summary>
+    private static readonly string[] s_finalReasons =
+        ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "CreateContainerConfigError", "CreateContainerError"];
+
+    private readonly string _run = $"fabric-check-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
+    private readonly Kubectl _kubectl;
+    private readonly Installation _installation;
+    private readonly string? _podSecurity;
+    private readonly CancellationToken _interrupted;
+    private bool _isUsed;
+
+    /// <param name="podSecurity">The level of a new namespace; null: Fabric's own namespace is used.</param>
+    private TemporaryObjects(Kubectl kubectl, Installation installation, string? podSecurity, CancellationToken interrupted) =>
+        (_kubectl, _installation, _podSecurity, _interrupted) = (kubectl, installation, podSecurity, interrupted);
+
+    public string Namespace => _podSecurity is null ? AgentPods.Namespace : _run;
+
+    /// <summary>For <see cref="PodSpecs.Restricted"/>.</summary>
+    public static TemporaryObjects Restricted(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
+        new(kubectl, installation, "restricted", interrupted);
+
+    /// <summary>For <see cref="PodSpecs.OnHost"/>. A cluster that runs the agents already admits such pods in their namespace.</summary>
+    public static TemporaryObjects Privileged(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
+        new(kubectl, installation, installation.IsInstalled ? null : "privileged", interrupted);
+
+    public JsonObject New(string apiVersion, string kind, string name, JsonNode? spec = null, string role = "")
+    {
+        var made = new JsonObject
+        {
+            ["apiVersion"] = apiVersion,
+            ["kind"] = kind,
+            ["metadata"] = new JsonObject { ["name"] = name, ["namespace"] = Namespace, ["labels"] = new JsonObject { [RunLabel] = _run, [RoleLabel] = role } },
+        };
+        if (spec is not null)
+            made["spec"] = spec;
+        return made;
+    }
+
+    /// <summary>Creates other objects and then pods, and waits until each pod runs or can't. Call it once.</summary>
+    /// <returns>The pods in the order given.</returns>
+    /// <exception cref="CommandException">The API server refuses an object.</exception>
+    public async Task<TemporaryPod[]> StartAsync(IEnumerable<JsonObject> others, IReadOnlyList<(string Role, JsonObject Spec)> pods, TimeSpan timeout)
+    {
+        string[] names = [.. pods.Select((pod, i) => $"{_run}-{pod.Role}-{i}")];
+        foreach (var (_, spec) in pods)
+            spec["serviceAccountName"] = _run;
+        // A new namespace gets its default service account only after a while.
+        var items = new JsonArray(
+            [.. await NamespaceAsync(), New("v1", "ServiceAccount", _run), .. others,
+                .. pods.Select((pod, i) => New("v1", "Pod", names[i], pod.Spec, pod.Role))]);
+        _isUsed = true;
+        await _kubectl.ReadAsync(["create", "--validate=false", "-f", "-"], _interrupted,
+            new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = items }.ToJsonString());
+        var began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            await Task.Delay(s_pollInterval, _interrupted);
+            var list = JsonNode.Parse(await _kubectl.ReadAsync(["get", "pods", "-n", Namespace, "-l", $"{RunLabel}={_run}", "-o", "json"], _interrupted))!;
+            var statuses = list["items"]!.AsArray().ToDictionary(pod => (string)pod!["metadata"]!["name"]!, pod => pod!["status"]);
+            var seen = names.Select(name => Read(name, statuses.GetValueOrDefault(name))).ToList();
+            if (!seen.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
+                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await LateAsync(names[i], timeout)));
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!_isUsed)
+            return;
+        string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_run}"] : ["namespace", Namespace];
+        // The cluster finishes the deletion by itself, and a node that is down would keep this command waiting.
+        if (await _kubectl.TryAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
+            WaitingLine.Interrupt($"fabric: the temporary objects are left: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
+    }
+
+    /// <summary>A new namespace, with copies of the Secrets that the image needs.</summary>
+    private async Task<List<JsonObject>> NamespaceAsync()
+    {
+        if (_podSecurity is null)
+            return [];
+        List<JsonObject> objects = [New("v1", "Namespace", Namespace)];
+        objects[0]["metadata"]!["labels"]!["pod-security.kubernetes.io/enforce"] = _podSecurity;
+        foreach (var name in _installation.PullSecrets)
+        {
+            if (await _kubectl.TryAsync(["get", "-n", AgentPods.Namespace, "-o", "json", "--", $"secret/{name}"], _interrupted) is not (0, var json, _))
+                continue;
+            var (secret, copy) = (JsonNode.Parse(json)!, New("v1", "Secret", name));
+            (copy["type"], copy["data"]) = (secret["type"]?.DeepClone(), secret["data"]?.DeepClone());
+            objects.Add(copy);
+        }
+        return objects;
+    }
+
+    /// <returns>Null while it is starting.</returns>
+    private TemporaryPod? Read(string name, JsonNode? status)
+    {
+        var state = status?["containerStatuses"]?[0]?["state"];
+        if ((string?)status?["phase"] == "Running" && status["podIPs"] is JsonArray addresses)
+            return new TemporaryPod(Namespace, name, [.. addresses.Select(a => IpAddress.Parse((string)a!["ip"]!))], null);
+        var fault = status is null ? "it was deleted"
+            : state?["terminated"] is { } end ? $"{_installation.Image} ended with exit code {end["exitCode"]}; it may be a release without fabric check"
+            : (string?)status["phase"] == "Failed" ? $"{status["reason"]}: {status["message"]}"
+            : state?["waiting"] is { } waiting && s_finalReasons.Contains((string?)waiting["reason"]) ? $"{waiting["reason"]}: {waiting["message"]}"
+            : null;
+        return fault is null ? null : new TemporaryPod(Namespace, name, [], fault);
+    }
+
+    private async Task<TemporaryPod> LateAsync(string name, TimeSpan timeout)
+    {
+        var (_, warning, _) = await _kubectl.TryAsync(
+            ["get", "events", "-n", Namespace, "--field-selector", $"involvedObject.name={name},type=Warning", "-o", "jsonpath={.items[-1:].message}"],
+                _interrupted);
+        return new TemporaryPod(Namespace, name, [],
+            $"it did not start within {timeout.TotalSeconds:0} s{(warning.Length > 0 && !warning.Contains('\n') ? $": {warning}" : "")}");
+    }
+}

@@ -1,0 +1,81 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using YamlDotNet.Serialization;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric convert metallb</c></summary>
+internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
+{
+    public const string Name = "convert";
+
+    private const string MetalLbKinds = "ipaddresspools.metallb.io,l2advertisements.metallb.io,bgpadvertisements.metallb.io,namespaces";
+
+    private readonly Option<string[]> _files = new("--filename", "-f")
+    {
+        Description = "A file with MetalLB's objects; - is standard input. Default: the objects in the cluster, read with kubectl", HelpName = "FILE",
+    };
+
+    public Command Make(Action<Command, string[]> examples)
+    {
+        var metalLb = new Command("metallb",
+            "Prints an AddressPool for each of MetalLB's IPAddressPools, and changes nothing. Exit code 1: a pool can't be converted, and is left out.") { _files };
+        metalLb.SetAction(RunAsync);
+        var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
+        string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];
+        examples(metalLb, lines);
+        examples(convert, lines[..1]);
+        return convert;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var objects = new List<JsonElement>();
+        var files = parsed.GetValue(_files) ?? [];
+        if (files.Length == 0)
+            objects.AddRange(JsonElement.Parse(await kubectl.ReadAsync(["get", MetalLbKinds, "-A", "-o", "json"], cancellationToken)).GetProperty("items")
+                .EnumerateArray());
+        foreach (var file in files)
+            objects.AddRange(await ReadAsync(file, cancellationToken));
+        var conversion = new MetalLbConversion(objects);
+        var pools = conversion.Run();
+        WaitingLine.End();
+        await using (var output = FabricCommand.Buffered())
+        {
+            var yaml = new SerializerBuilder().WithQuotingNecessaryStrings(quoteYaml1_1Strings: true).Build();
+            output.Write(common.IsJson(parsed)
+                ? $"{new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. pools]) }.ToJsonString()}\n"
+                : string.Join("---\n", pools.Select(pool => yaml.Serialize(Plain(pool)))));
+        }
+        foreach (var note in conversion.Warnings.Concat(conversion.Errors))
+            await Console.Error.WriteLineAsync($"fabric: {note}");
+        return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Wrong;
+    }
+
+    private static async Task<List<JsonElement>> ReadAsync(string file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var text = file == "-" ? await Console.In.ReadToEndAsync(cancellationToken) : await File.ReadAllTextAsync(file, cancellationToken);
+            return [.. YamlObjects.Read(text).Select(document => document.Object)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw new CommandException(ExitCode.Usage, $"-f {file}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>The same as dictionaries, lists and values, which the YAML serializer knows.</summary>
+    private static object? Plain(JsonNode? node) => node switch
+    {
+        JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),
+        JsonArray items => items.Select(Plain).ToList(),
+        _ => node?.GetValueKind() switch
+        {
+            JsonValueKind.Number => (int)node,
+            JsonValueKind.True or JsonValueKind.False => (bool)node,
+            _ => (string?)node,
+        },
+    };
+}

@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cli;
+
+/// <summary>
+/// Turns MetalLB's pools and their layer 2 advertisements into AddressPools. A pool is left out rather than made available to more Services or nodes.
+/// </summary>
+internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
+{
+    private readonly ILookup<string?, MetalLbObject> _objects = input.Select(Read).OfType<MetalLbObject>().ToLookup(o => o.Kind);
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>Why pools are left out.</summary>
+    public List<string> Errors { get; } = [];
+
+    /// <exception cref="CommandException">The input has no pool.</exception>
+    public List<JsonObject> Run()
+    {
+        if (!_objects.Contains("IPAddressPool"))
+        {
+            throw new CommandException(ExitCode.Usage,
+                "there is no IPAddressPool. MetalLB before 0.13 has a ConfigMap instead: convert that with MetalLB's configmaptocrs first");
+        }
+        var pools = new List<JsonObject>();
+        foreach (var pool in _objects["IPAddressPool"])
+        {
+            try
+            {
+                var made = JsonSerializer.SerializeToNode(
+                    new AddressPoolObject(new ObjectMeta(pool.Metadata?.Name ?? throw new FormatException("it has no name")), SpecOf(pool)),
+                        AddressPoolObject.Resource.Json)!;
+                pools.Add(new JsonObject
+                {
+                    ["apiVersion"] = AddressPoolObject.Resource.ApiVersion, ["kind"] = AddressPoolObject.Resource.Kind,
+                    ["metadata"] = made["metadata"]!.DeepClone(), ["spec"] = made["spec"]!.DeepClone(),
+                });
+            }
+            catch (FormatException e)
+            {
+                Errors.Add($"pool {pool.Metadata?.Name} is left out: {e.Message}");
+            }
+        }
+        return pools;
+    }
+
+    private AddressPoolSpec SpecOf(MetalLbObject pool)
+    {
+        var (name, spec) = (pool.Metadata!.Name!, pool.Spec ?? new MetalLbSpec());
+        var layer2 = Advertisements("L2Advertisement", pool);
+        if (Advertisements("BGPAdvertisement", pool).Count > 0)
+            Warnings.Add(layer2.Count == 0
+                ? throw new FormatException("it is announced only by BGP, which Fabric lacks") : $"pool {name}: its BGP advertisement is not converted");
+        else if (layer2.Count == 0)
+            Warnings.Add($"pool {name} has no L2Advertisement here, but Fabric announces every pool");
+        if (layer2.Exists(a => a.ServiceSelectors is [_, ..]))
+            throw new FormatException("its L2Advertisement selects Services, and Fabric announces all Services of a pool");
+        ImmutableArray<string> interfaces = layer2.TrueForAll(a => a.Interfaces is [_, ..]) ? [.. layer2.SelectMany(a => a.Interfaces!.Value).Distinct()] : [];
+        if (interfaces.Length > 1)
+            Warnings.Add($"pool {name}: Fabric announces on the first of {string.Join(", ", interfaces)} that is up, not on all");
+        return new AddressPoolSpec(
+            MetalLbAddresses.Convert(spec.Addresses ?? [], spec.AvoidBuggyIPs), NamespacesOf(name, spec.ServiceAllocation),
+            AnyOf(spec.ServiceAllocation?.ServiceSelectors ?? [], "serviceSelectors"), Priority: PriorityOf(spec.ServiceAllocation),
+            NodeSelector: layer2.TrueForAll(a => a.NodeSelectors is [_, ..])
+                ? AnyOf([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
+            Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
+    }
+
+    /// <summary>An advertisement that names no pool applies to all.</summary>
+    private List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
+    [
+        .. _objects[kind].Select(a => a.Spec ?? new MetalLbSpec()).Where(a => a is { IpAddressPools: null or [], IpAddressPoolSelectors: null or [] }
+            || (a.IpAddressPools ?? []).Contains(pool.Metadata!.Name!) || (a.IpAddressPoolSelectors ?? []).Any(s => s?.Matches(pool.Metadata!.Labels) == true)),
+    ];
+
+    private ImmutableArray<string>? NamespacesOf(string pool, ServiceAllocation? allocation)
+    {
+        if (allocation?.NamespaceSelectors is not [_, ..] selectors)
+            return allocation?.Namespaces is [_, ..] named ? named : null;
+        var selected =
+            _objects["Namespace"].Where(ns => selectors.Any(s => s?.Matches(ns.Metadata?.Labels) == true)).Select(ns => ns.Metadata?.Name).OfType<string>();
+        ImmutableArray<string> names = [.. selected.Union(allocation.Namespaces ?? []).Order(StringComparer.Ordinal)];
+        if (!_objects.Contains("Namespace") || names.IsEmpty)
+            throw new FormatException("its namespaceSelectors select no Namespace in the input. Leave out -f to read the cluster's");
+        Warnings.Add($"pool {pool}: its namespaceSelectors become a list of today's namespaces; add new ones to it by hand");
+        return names;
+    }
+
+    /// <summary>MetalLB prefers pools with a serviceAllocation, and of those the lowest number. Fabric prefers the highest.</summary>
+    private int? PriorityOf(ServiceAllocation? allocation) => allocation is null ? null
+        : allocation.Priority <= 0 ? 1
+        : 1 + _objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
+
+    /// <summary>MetalLB's lists match if any selector does. One selector can say that only for values of the same label.</summary>
+    private static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)
+    {
+        if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))
+            return null;
+        if (selectors.Length == 1)
+            return selectors[0].Checked(field);
+        var terms = selectors.Select(s => s switch
+        {
+            { MatchLabels.Count: 1, MatchExpressions: null or [] } =>
+                new ObjectSelectorExpression(s.MatchLabels.Keys.Single(), "In", [.. s.MatchLabels.Values]),
+            { MatchLabels: null or { Count: 0 }, MatchExpressions: [{ Operator: "In" } only] } => only,
+            _ => null,
+        }).ToList();
+        return terms.Contains(null) || terms.DistinctBy(term => term!.Key).Count() > 1
+            ? throw new FormatException($"its {field} can't be written as one selector. Give the selected objects a common label, and select that")
+            : new ObjectSelector(MatchExpressions: [terms[0]! with { Values = [.. terms.SelectMany(term => term!.Values ?? []).Distinct()] }]);
+    }
+
+    private static MetalLbObject? Read(JsonElement o)
+    {
+        if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind)
+            || $"{kind}" is not ("IPAddressPool" or "L2Advertisement" or "BGPAdvertisement" or "Namespace"))
+            return null;
+        try
+        {
+            return o.Deserialize(MetalLbJson.Default.MetalLbObject);
+        }
+        catch (JsonException e)
+        {
+            throw new CommandException(ExitCode.Usage,
+                $"an object of kind {kind} has the wrong type at {e.Path?.TrimStart('$', '.')}: compare it with MetalLB's API reference", e);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Fabric.Cli;
+
+/// <summary>Answers probes until it is disposed: a TCP connection with the token, a datagram with itself.</summary>
+internal sealed class EchoServer : IDisposable
+{
+    private readonly List<Socket> _sockets = [];
+
+    /// <returns>Why the port can't be opened; null if it is open.</returns>
+    public string? TryListen(Listener listener, string token)
+    {
+        var address = listener.Address?.ToNet() ?? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any);
+        var socket = new Socket(address.AddressFamily, listener.IsUdp ? SocketType.Dgram : SocketType.Stream, ProtocolType.Unspecified);
+        _sockets.Add(socket);
+        try
+        {
+            if (address.Equals(IPAddress.IPv6Any))
+                socket.DualMode = true;
+            socket.Bind(new IPEndPoint(address, listener.Port));
+            if (!listener.IsUdp)
+                socket.Listen();
+        }
+        catch (SocketException e)
+        {
+            return e.Message;
+        }
+        var bytes = Encoding.ASCII.GetBytes(token);
+        var buffer = new byte[listener.IsUdp ? ushort.MaxValue : 0];
+        _ = RepeatAsync(() => listener.IsUdp ? EchoAsync(socket, buffer, bytes) : GreetAsync(socket, bytes));
+        return null;
+    }
+
+    public void Dispose() => _sockets.ForEach(socket => socket.Dispose());
+
+    private static async Task RepeatAsync(Func<Task> answer)
+    {
+        while (true)
+        {
+            try
+            {
+                await answer();
+            }
+            catch (SocketException e) when (e.SocketErrorCode != SocketError.OperationAborted)
+            {
+                // The client reports that it got no reply.
+            }
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
+            {
+                return;
+            }
+        }
+    }
+
+    private static async Task EchoAsync(Socket socket, byte[] buffer, byte[] token)
+    {
+        var received = await socket.ReceiveFromAsync(buffer, socket.LocalEndPoint!);
+        if (buffer.AsSpan(0, received.ReceivedBytes).StartsWith(token))
+            await socket.SendToAsync(buffer.AsMemory(0, received.ReceivedBytes), received.RemoteEndPoint);
+    }
+
+    private static async Task GreetAsync(Socket socket, byte[] token)
+    {
+        using var connection = await socket.AcceptAsync();
+        await connection.SendAsync(token);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Sends probes to an <see cref="EchoServer"/>.</summary>
+/// <param name="timeout">How long a probe is repeated while its outcome is wrong. New endpoints and policies take a moment to reach every node.</param>
+internal sealed class ProbeClient(string token, TimeSpan timeout)
+{
+    private const string NoReply = "no reply";
+
+    // linux/in.h and linux/in6.h. PROBE sets "don't fragment", and ignores a path MTU that the kernel has learned.
+    private const int IpMtuDiscover = 10, Ipv6MtuDiscover = 23, MtuDiscoverProbe = 3;
+
+    /// <summary>How many sizes one round of the search for the path MTU tries at once.</summary>
+    private const int SizesPerRound = 16;
+
+    private static readonly TimeSpan s_attemptTimeout = TimeSpan.FromSeconds(2), s_pause = TimeSpan.FromMilliseconds(250);
+
+    private readonly byte[] _token = Encoding.ASCII.GetBytes(token);
+
+    public static TimeSpan DefaultTimeout { get; } = TimeSpan.FromSeconds(10);
+
+    public async Task<ProbeResult> RunAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        var began = Stopwatch.GetTimestamp();
+        string? error;
+        while ((error = await AttemptAsync(probe, cancellationToken)) is null == (probe.Kind == ProbeKind.TcpDenied)
+            && Stopwatch.GetElapsedTime(began) < timeout)
+            await Task.Delay(s_pause, cancellationToken);
+        return error is not null && probe.Kind == ProbeKind.UdpWhole
+            ? new ProbeResult(error, await LargestAsync(probe, cancellationToken)) : new ProbeResult(error);
+    }
+
+    /// <returns>Null if not even a small packet gets a reply.</returns>
+    private async Task<int?> LargestAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        var (passes, fails) = (HeaderBytes(probe) + _token.Length, probe.PacketBytes);
+        if (await AttemptAsync(probe with { PacketBytes = passes }, cancellationToken) is not null)
+            return null;
+        while (fails - passes > 1)
+        {
+            var (from, step) = (passes, (fails - passes + SizesPerRound - 1) / SizesPerRound);
+            int[] sizes = [.. Enumerable.Range(1, SizesPerRound).Select(i => from + i * step).Where(size => size < fails)];
+            var errors = await Task.WhenAll(sizes.Select(size => AttemptAsync(probe with { PacketBytes = size }, cancellationToken)));
+            passes = sizes.Where((_, i) => errors[i] is null).DefaultIfEmpty(from).Max();
+            fails = Math.Min(fails, passes + step);
+        }
+        return passes;
+    }
+
+    /// <returns>Why there was no reply, or null.</returns>
+    private async Task<string?> AttemptAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(s_attemptTimeout);
+        try
+        {
+            return await (probe.Kind switch
+            {
+                ProbeKind.Tcp or ProbeKind.TcpDenied => ConnectAsync(probe, deadline.Token),
+                ProbeKind.Dns => ResolveAsync(probe, deadline.Token),
+                _ => EchoAsync(probe, deadline.Token),
+            });
+        }
+        catch (Exception e) when (e is SocketException or IOException)
+        {
+            return e.GetBaseException().Message;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return NoReply;
+        }
+    }
+
+    private async Task<string?> ConnectAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        using var client = new TcpClient(probe.Address.NetFamily);
+        await client.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
+        var reply = new byte[_token.Length];
+        await client.GetStream().ReadExactlyAsync(reply, cancellationToken);
+        return reply.SequenceEqual(_token) ? null : "another server replied";
+    }
+
+    private async Task<string?> EchoAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        using var socket = new Socket(probe.Address.NetFamily, SocketType.Dgram, ProtocolType.Udp);
+        if (probe.Kind == ProbeKind.UdpWhole)
+        {
+            var (level, option) = probe.Address.IsV6 ? (SocketOptionLevel.IPv6, Ipv6MtuDiscover) : (SocketOptionLevel.IP, IpMtuDiscover);
+            socket.SetRawSocketOption((int)level, option, BitConverter.GetBytes(MtuDiscoverProbe));
+        }
+        await socket.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
+        var message = new byte[Math.Max(_token.Length, probe.PacketBytes - HeaderBytes(probe))];
+        _token.CopyTo(message, 0);
+        var reply = new byte[message.Length + 1];
+        var receiving = socket.ReceiveAsync(reply, cancellationToken).AsTask();
+        while (!receiving.IsCompleted)
+        {
+            await socket.SendAsync(message, cancellationToken);
+            await Task.WhenAny(receiving, Task.Delay(s_pause, CancellationToken.None));
+        }
+        var length = await receiving;
+        return reply.AsSpan(0, length).SequenceEqual(message) ? null : "the reply differs from the request";
+    }
+
+    private static async Task<string?> ResolveAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        // getaddrinfo(3) can't be cancelled.
+        var addresses = await Dns.GetHostAddressesAsync(probe.Name!, probe.Address.NetFamily, cancellationToken).WaitAsync(cancellationToken);
+        return addresses.Select(IpAddress.From).Contains(probe.Address) ? null : $"the answer lacks {probe.Address}";
+    }
+
+    private static int HeaderBytes(Probe probe) => (probe.Address.IsV6 ? 40 : 20) + 8;
+}

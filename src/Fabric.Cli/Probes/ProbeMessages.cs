@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>One line of input of <c>fabric probe</c>: ports to open, and then packets to send.</summary>
+/// <param name="Token">Begins every message of this run, so that no other server's reply counts, and no stranger's datagram is echoed.</param>
+internal sealed record ProbeRequest(string Token, ImmutableArray<Listener> Listeners, ImmutableArray<Probe> Probes);
+
+/// <param name="Mtu">Of <c>eth0</c>; 0 without one.</param>
+/// <param name="ListenerErrors">For each listener, why its port can't be opened, or null.</param>
+internal sealed record ProbeResponse(int Mtu, ImmutableArray<string?> ListenerErrors, ImmutableArray<ProbeResult> Results);
+
+/// <param name="Address">Null: all addresses of both families.</param>
+internal sealed record Listener(bool IsUdp, int Port, IpAddress? Address = null);
+
+[JsonConverter(typeof(JsonStringEnumConverter<ProbeKind>))]
+internal enum ProbeKind
+{
+    Tcp,
+
+    /// <summary>A TCP connection that should fail.</summary>
+    TcpDenied,
+
+    /// <summary>A datagram, fragmented if it is larger than the MTU.</summary>
+    Udp,
+
+    /// <summary>A datagram that may not be fragmented.</summary>
+    UdpWhole,
+
+    /// <summary>A DNS query for <see cref="Probe.Name"/>, whose answer should have the address.</summary>
+    Dns,
+}
+
+/// <param name="PacketBytes">A datagram's size with its IP and UDP headers; 0: small.</param>
+internal sealed record Probe(ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null);
+
+/// <param name="Error">Why there was no reply; null if there was one.</param>
+/// <param name="LargestBytes">The largest whole packet that got a reply, if the requested size got none.</param>
+internal sealed record ProbeResult(string? Error, int? LargestBytes = null);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(ProbeRequest))]
+[JsonSerializable(typeof(ProbeResponse))]
+internal sealed partial class ProbeJson : JsonSerializerContext;

@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace Fabric.Cli;
+
+/// <summary>A running <c>fabric probe</c> in a pod. Its ports stay open until the session is disposed.</summary>
+internal sealed class ProbeSession : IDisposable
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
+
+    private readonly string _token;
+    private readonly Process _kubectl;
+    private readonly Task<string> _error;
+
+    public ProbeSession(Kubectl kubectl, TemporaryPod pod, string token)
+    {
+        (Pod, _token) = (pod, token);
+        _kubectl = kubectl.Start(pod.Exec("fabric", ProbeCommand.Name), redirected: true, hasInput: true, isQuiet: true);
+        _error = _kubectl.StandardError.ReadToEndAsync();
+    }
+
+    public TemporaryPod Pod { get; }
+
+    public Task<ProbeResponse> ListenAsync(IEnumerable<Listener> listeners, CancellationToken cancellationToken) =>
+        AskAsync(new ProbeRequest(_token, [.. listeners], []), cancellationToken);
+
+    /// <summary>Sends all probes at once.</summary>
+    public async Task<IReadOnlyList<ProbeResult>> SendAsync(IEnumerable<Probe> probes, CancellationToken cancellationToken) =>
+        (await AskAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
+
+    public void Dispose()
+    {
+        _kubectl.Kill(entireProcessTree: true);
+        _kubectl.Dispose();
+    }
+
+    /// <exception cref="CommandException">The pod does not answer.</exception>
+    private async Task<ProbeResponse> AskAsync(ProbeRequest request, CancellationToken cancellationToken)
+    {
+        string fault;
+        try
+        {
+            await _kubectl.StandardInput.WriteLineAsync(JsonSerializer.Serialize(request, ProbeJson.Default.ProbeRequest).AsMemory(), cancellationToken);
+            if (await _kubectl.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(s_timeout, cancellationToken) is { } line)
+                return JsonSerializer.Deserialize(line, ProbeJson.Default.ProbeResponse)!;
+            fault = await _error;
+        }
+        catch (IOException)
+        {
+            fault = await _error;
+        }
+        catch (Exception e) when (e is TimeoutException or JsonException)
+        {
+            fault = e.Message;
+        }
+        cancellationToken.ThrowIfCancellationRequested();
+        throw new CommandException(ExitCode.Unreachable, $"the test pod {Pod.Namespace}/{Pod.Name} does not answer: {fault.Trim()}");
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Fabric.Actors;
+using Fabric.History;
+
+namespace Fabric.Cli;
+
+/// <summary>Redacts all files of a support bundle with the same pseudonyms, so that logs and objects still match the journals.</summary>
+internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
+{
+    private static readonly Dictionary<string, string> s_kinds = new()
+    {
+        ["Node"] = "node", ["Namespace"] = "ns", ["Service"] = "service", ["EndpointSlice"] = "endpointslice", ["Pod"] = "pod",
+    };
+
+    private static readonly JsonSerializerOptions s_indented = new() { WriteIndented = true };
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        // Journals first: they have the names of deleted pods, which logs still mention.
+        foreach (var journal in bundle.NodeFolders.Select(folder => Path.Combine(folder, SupportBundle.JournalFile)).Where(File.Exists))
+            await RedactJournalAsync(journal, cancellationToken);
+        string[] files =
+            [.. Directory.GetFiles(bundle.Root, "*", SearchOption.AllDirectories).Where(file => Path.GetFileName(file) != SupportBundle.JournalFile)];
+        foreach (var file in files)
+            Learn(file);
+        foreach (var folder in bundle.NodeFolders)
+            redaction.Learn("node", Path.GetFileName(folder));
+        foreach (var file in files)
+        {
+            var redacted = Path.Combine(bundle.Scratch, "redacted");
+            if (ReadJson(file) is { } json)
+                await File.WriteAllTextAsync(redacted, Redact(json)!.ToJsonString(s_indented), cancellationToken);
+            else
+                await File.WriteAllLinesAsync(redacted, File.ReadLines(file).Select(redaction.Redact), cancellationToken);
+            File.Move(redacted, file, overwrite: true);
+        }
+        foreach (var folder in bundle.NodeFolders)
+            Directory.Move(folder, Path.Combine(Path.GetDirectoryName(folder)!, redaction.Learn("node", Path.GetFileName(folder))));
+    }
+
+    private async Task RedactJournalAsync(string journal, CancellationToken cancellationToken)
+    {
+        var folder = Path.Combine(bundle.Scratch, "journal");
+        var plain = Path.Combine(Directory.CreateDirectory(folder).FullName, SupportBundle.JournalFile);
+        File.Move(journal, plain);
+        try
+        {
+            await using var history = await NodeHistory.OpenAsync(await JournalBundle.UnpackAsync(plain, folder, cancellationToken), cancellationToken);
+            await JournalBundle.ExportAsync(history, journal, null, null, redaction, cancellationToken);
+        }
+        catch (Exception e) when (e is HistoryException or JournalException)
+        {
+            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(journal))!, $"its journal can't be redacted, and is left out: {e.Message}");
+            bundle.WriteMissing();
+        }
+        Directory.Delete(folder, recursive: true);
+    }
+
+    private void Learn(string file)
+    {
+        if (Path.GetFileName(file) == ClusterCollector.PodsFile)
+        {
+            foreach (var columns in File.ReadLines(file).Skip(1).Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                .Where(c => c.Length > 1))
+                redaction.Learn("pod", columns[1]);
+        }
+        foreach (var item in (ReadJson(file) as JsonObject)?["items"] as JsonArray ?? [])
+        {
+            if (s_kinds.TryGetValue((string?)item?["kind"] ?? "", out var kind))
+                redaction.Learn(kind, (string)item!["metadata"]!["name"]!);
+        }
+    }
+
+    /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact. Annotations are free text, and are dropped.</summary>
+    private JsonNode? Redact(JsonNode? node) => node switch
+    {
+        JsonObject members =>
+            new JsonObject(members.Where(m => m.Key is not ("annotations" or "images")).Select(m => KeyValuePair.Create(m.Key, Redact(m.Value)))),
+        JsonArray items => new JsonArray([.. items.Select(Redact)]),
+        JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
+        _ => node?.DeepClone(),
+    };
+
+    private static JsonNode? ReadJson(string file)
+    {
+        if (Path.GetExtension(file) != ".json" && Path.GetFileName(file) != SupportBundle.ConnectionsFile)
+            return null;
+        try
+        {
+            return JsonNode.Parse(File.ReadAllBytes(file));
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Fabric.History;
+using Fabric.Kubernetes;
+
+namespace Fabric.Cli;
+
+/// <summary>Collects a cluster's objects, and each node's part, through kubectl.</summary>
+internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bundle, DateTimeOffset since, CancellationToken cancellationToken)
+{
+    /// <summary>One pod on each line, beginning with its namespace and name. Whole Pod objects may have secrets in their environment.</summary>
+    public const string PodsFile = "pods.txt";
+
+    private static readonly string[] s_clusterWide =
+    [
+        "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "networkpolicies", "clusternetworkpolicies", "multi-networkpolicies",
+        "network-attachment-definitions", "nodenetworks.fabric.cni.dev", "networks.fabric.cni.dev", "addresspools.fabric.cni.dev",
+            "egressaddresses.fabric.cni.dev",
+    ];
+
+    private static readonly string[] s_ofFabric = ["daemonsets", "pods", "configmaps", "events"];
+
+    private static readonly JsonSerializerOptions s_indented =
+        new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
+
+    /// <param name="named">Empty: all nodes.</param>
+    /// <returns>Whether every node's part is there.</returns>
+    public async Task<bool> CollectAsync(string[] named)
+    {
+        var api = new KubectlReader(kubectl);
+        var installation = await Installation.ReadAsync(kubectl, cancellationToken);
+        if (!installation.IsInstalled)
+            throw new CommandException(ExitCode.Unreachable,
+                $"the cluster has no DaemonSet {AgentPods.Namespace}/fabric-node: choose another --context, or use --local on a node");
+        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, named, cancellationToken)).Where(node => node.Agent is not null)];
+        WaitingLine.Interrupt("Collecting objects and logs");
+        await ObjectsAsync();
+        var pods = await api.ListAsync(ControlPlanePod.Resource, new ObjectQuery(AgentPods.Namespace), 0, null, null, cancellationToken);
+        var logs = from pod in pods.Items
+                   where nodes.Any(node => node.Name == pod.Spec?.NodeName)
+                   from container in (pod.Spec!.Containers ?? []).Concat(pod.Spec.InitContainers ?? [])
+                   select (Node: pod.Spec!.NodeName!, Pod: pod.Metadata.Name!, Container: container.Name!);
+        await Parallel.ForEachAsync(logs, _parallel, async (log, _) => await LogsAsync(log.Node, log.Pod, log.Container));
+        var (done, complete) = (0, 0);
+        await Parallel.ForEachAsync(nodes, _parallel, async (node, _) =>
+        {
+            if (await NodeAsync(node, installation))
+                Interlocked.Increment(ref complete);
+            WaitingLine.Interrupt($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
+        });
+        return complete == nodes.Length;
+    }
+
+    private async Task ObjectsAsync()
+    {
+        await TryAsync(PodsFile, () => kubectl.SaveAsync(["get", "pods", "-A", "-o", "wide"], Path.Combine(bundle.ClusterFolder, PodsFile), cancellationToken));
+        await TryAsync("version", () => kubectl.SaveAsync(["get", "--raw", "/version"], Path.Combine(bundle.ClusterFolder, "version.json"), cancellationToken));
+        var kinds = s_clusterWide.Select(kind => (Kind: kind, Scope: "-A", File: kind))
+            .Concat(s_ofFabric.Select(kind => (kind, $"--namespace={AgentPods.Namespace}", $"fabric-{kind}")));
+        await Parallel.ForEachAsync(kinds, _parallel, async (objects, _) =>
+        {
+            var (exitCode, json, error) = await kubectl.TryAsync(["get", objects.Item1, objects.Item2, "-o", "json"], cancellationToken);
+            if (exitCode == 0)
+                await File.WriteAllTextAsync(Path.Combine(bundle.ClusterFolder, $"{objects.Item3}.json"), WithoutSecrets(json), cancellationToken);
+            else if (!error.Contains("doesn't have a resource type", StringComparison.Ordinal))
+                bundle.Miss(objects.Item1, error);
+        });
+    }
+
+    /// <summary>k3s publishes its arguments and environment in annotations, and an etcd store's URI may have a password.</summary>
+    private static string WithoutSecrets(string json)
+    {
+        var list = JsonNode.Parse(json)!;
+        foreach (var annotations in list["items"]!.AsArray().Select(item => item!["metadata"]!["annotations"]).OfType<JsonObject>())
+        {
+            foreach (var key in annotations.Select(a => a.Key).Where(key => PrivateAnnotation().IsMatch(key)).ToList())
+                annotations.Remove(key);
+        }
+        return Password().Replace(list.ToJsonString(s_indented), "***");
+    }
+
+    private async Task LogsAsync(string node, string pod, string container)
+    {
+        string[] logs = ["logs", "-n", AgentPods.Namespace, pod, "-c", container, $"--since-time={since.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"];
+        var file = Path.Combine(bundle.FolderOf(node), container);
+        await TryAsync($"{node}: the log of {container}", () => kubectl.SaveAsync(logs, $"{file}.log", cancellationToken));
+        // Only a container that has restarted has one.
+        if (await kubectl.TryAsync([.. logs, "--previous"], cancellationToken) is (0, var previous, _))
+            await File.WriteAllTextAsync($"{file}.previous.log", previous, cancellationToken);
+    }
+
+    private Task<bool> NodeAsync(ClusterNode node, Installation installation) => TryAsync(node.Name, async () =>
+    {
+        if (node.IsSilent)
+            throw new CommandException(ExitCode.Unreachable, "its kubelet has stopped reporting");
+        var archive = Path.Combine(bundle.Scratch, $"{node.Name}.tar.gz");
+        string[] collect = ["fabric", SupportBundleCommand.Name, "-", "--local", $"--since={since:O}"];
+        try
+        {
+            await kubectl.SaveAsync(node.InAgent(collect), archive, cancellationToken);
+        }
+        catch (CommandException)
+        {
+            // An agent that keeps crashing has no container to run in, and its journal is the one that matters.
+            await using var objects = TemporaryObjects.Privileged(kubectl, installation, cancellationToken);
+            var pod = (await objects.StartAsync([], [("host", PodSpecs.OnHost(installation, node.Name))], TimeSpan.FromMinutes(1)))[0];
+            if (pod.Fault is not null)
+                throw new CommandException(ExitCode.Unreachable, $"neither its agent nor a temporary pod runs: {pod.Fault}");
+            const string Host = PodSpecs.HostRoot;
+            await kubectl.SaveAsync(pod.Exec([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}", $"--admin-socket={Host}/run/fabric/admin.sock",
+                $"--ovs-db=unix:{Host}/run/openvswitch/db.sock", $"--ovs-run-dir={Host}/run/openvswitch"]), archive, cancellationToken);
+        }
+        await SupportBundle.ExtractAsync(archive, (_, _) => bundle.FolderOf(node.Name), cancellationToken);
+        File.Delete(archive);
+        if (Path.Combine(bundle.FolderOf(node.Name), SupportBundle.MissingFile) is var missing && File.Exists(missing))
+        {
+            foreach (var line in File.ReadLines(missing))
+                bundle.Miss(node.Name, line);
+        }
+    });
+
+    private async Task<bool> TryAsync(string what, Func<Task> collect)
+    {
+        try
+        {
+            await collect();
+            return true;
+        }
+        catch (Exception e) when (e is CommandException or HistoryException)
+        {
+            bundle.Miss(what, e.Message);
+            return false;
+        }
+    }
+
+    [GeneratedRegex(@"/(last-applied-configuration|node-args|node-env)$")]
+    private static partial Regex PrivateAnnotation();
+
+    [GeneratedRegex("""(?<=etcd://[^\s:/@"]*:)[^\s"\\]*(?=@)|(?<=[?&]password=)[^\s&"\\]*""")]
+    private static partial Regex Password();
+}

@@ -1,0 +1,130 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Formats.Tar;
+using System.IO.Compression;
+using Fabric.History;
+
+namespace Fabric.Cli;
+
+/// <summary>A support bundle's files in a temporary folder: <c>cluster/FILE</c> and <c>nodes/NAME/FILE</c>. The bundle is a gzipped tar of it.</summary>
+internal sealed class SupportBundle : IDisposable
+{
+    public const string JournalFile = "journal" + JournalBundle.Extension, ConnectionsFile = "connections", MissingFile = "missing.txt";
+
+    private const string Top = "fabric-support";
+
+    private readonly DirectoryInfo _temporary = Directory.CreateTempSubdirectory("fabric-support-");
+    private readonly ConcurrentQueue<string> _missing = [];
+
+    public string Root => Directory.CreateDirectory(Path.Combine(_temporary.FullName, Top)).FullName;
+
+    public string ClusterFolder => Directory.CreateDirectory(Path.Combine(Root, "cluster")).FullName;
+
+    /// <summary>For files that are not part of the bundle.</summary>
+    public string Scratch => Directory.CreateDirectory(Path.Combine(_temporary.FullName, "scratch")).FullName;
+
+    public string[] NodeFolders => Directory.CreateDirectory(Path.Combine(Root, "nodes")).GetDirectories().Select(d => d.FullName).ToArray();
+
+    public ImmutableArray<string> Missing => [.. _missing.Order(StringComparer.Ordinal)];
+
+    public string FolderOf(string node) => Directory.CreateDirectory(Path.Combine(Root, "nodes", node)).FullName;
+
+    /// <summary>Notes something that could not be collected. Any thread may call it.</summary>
+    public void Miss(string what, string reason) => _missing.Enqueue($"{what}: {reason.ReplaceLineEndings(" ")}");
+
+    public void WriteMissing()
+    {
+        if (!_missing.IsEmpty)
+            File.WriteAllLines(Path.Combine(Root, MissingFile), Missing);
+    }
+
+    public async Task PackAsync(Stream output, CancellationToken cancellationToken)
+    {
+        await using var gzip = new GZipStream(output, CompressionLevel.Fastest, leaveOpen: true);
+        await TarFile.CreateFromDirectoryAsync(Root, gzip, includeBaseDirectory: true, cancellationToken);
+    }
+
+    /// <summary>Only its owner can read the file. After a failure there is none.</summary>
+    public async Task SaveAsync(string file, CancellationToken cancellationToken)
+    {
+        var options =
+            new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite };
+        FileStream output;
+        try
+        {
+            output = new FileStream(file, options);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new CommandException(ExitCode.Usage, $"{file} can't be written: name another folder", e);
+        }
+        try
+        {
+            await using (output)
+                await PackAsync(output, cancellationToken);
+        }
+        catch
+        {
+            File.Delete(file);
+            throw;
+        }
+    }
+
+    public void Dispose() => _temporary.Delete(recursive: true);
+
+    /// <summary>Whether the file is a gzipped tar. A journal's bundle is gzipped too, but holds an SQLite file.</summary>
+    public static bool IsOne(string path)
+    {
+        // The magic of the POSIX and GNU formats (tar(5)).
+        const int MagicOffset = 257;
+        try
+        {
+            using var gzip = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
+            var header = new byte[MagicOffset + 5];
+            gzip.ReadExactly(header);
+            return header.AsSpan(MagicOffset).SequenceEqual("ustar"u8);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Extracts nodes' files. Names from the archive never become more than a file's name, and links are ignored.</summary>
+    /// <param name="folderFor">Takes the node and the file's name, and gives the folder for it; null leaves it out.</param>
+    /// <exception cref="HistoryException">The archive is damaged.</exception>
+    public static async Task ExtractAsync(string archive, Func<string, string, string?> folderFor, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var reader = new TarReader(new GZipStream(File.OpenRead(archive), CompressionMode.Decompress));
+            while (await reader.GetNextEntryAsync(cancellationToken: cancellationToken) is { } entry)
+            {
+                if (entry.EntryType == TarEntryType.RegularFile && entry.Name.Split('/') is [Top, "nodes", var node, not ("" or "." or "..") and var name]
+                    && folderFor(node, name) is { } folder)
+                {
+                    await using var file = File.Create(Path.Combine(Directory.CreateDirectory(folder).FullName, name));
+                    await (entry.DataStream?.CopyToAsync(file, cancellationToken) ?? Task.CompletedTask);
+                }
+            }
+        }
+        catch (Exception e) when (e is InvalidDataException or EndOfStreamException or FormatException)
+        {
+            throw new HistoryException($"{archive} is damaged or incomplete: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Unpacks each node's journal, with its recorded connections beside it.</summary>
+    /// <returns>The journals' paths.</returns>
+    /// <exception cref="HistoryException">The archive is damaged, or has no journal.</exception>
+    public static async Task<string[]> UnpackJournalsAsync(string archive, string folder, CancellationToken cancellationToken)
+    {
+        var folders = new Dictionary<string, string>();
+        await ExtractAsync(archive, (node, name) => name is not (JournalFile or ConnectionsFile) ? null
+            : folders.TryGetValue(node, out var known) ? known
+            : folders[node] = Path.Combine(folder, $"{folders.Count}"), cancellationToken);
+        var journals = await Task.WhenAll(folders.Values.Where(own => File.Exists(Path.Combine(own, JournalFile)))
+            .Select(own => JournalBundle.UnpackAsync(Path.Combine(own, JournalFile), own, cancellationToken)));
+        return journals.Length > 0 ? journals : throw new HistoryException($"{archive} has no node's journal: write it with fabric support-bundle");
+    }
+}

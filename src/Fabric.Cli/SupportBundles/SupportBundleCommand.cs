@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using Fabric.History;
+
+namespace Fabric.Cli;
+
+/// <param name="Missing">What could not be collected, each with the reason.</param>
+internal sealed record SupportBundleMade(string Bundle, long SizeBytes, int Nodes, bool IsRedacted, ImmutableArray<string> Missing);
+
+/// <summary><c>fabric support-bundle</c></summary>
+internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl)
+{
+    public const string Name = "support-bundle";
+
+    private const string StandardOutput = "-";
+
+    private readonly HistoryOptions _history = new();
+    private readonly SwitchOptions _switch = new();
+
+    private readonly Argument<string?> _file = new("BUNDLE")
+    {
+        Description = "The file to write; - is standard output. Default: fabric-support-TIME.tar.gz", Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string> _since =
+        new("--since") { Description = "Collect events and logs from this time on", HelpName = "WHEN", DefaultValueFactory = _ => "1d" };
+
+    private readonly Option<string?> _nodes = new("--nodes") { Description = "Collect from these nodes only", HelpName = "NAME[,…]" };
+
+    private readonly Option<bool> _local = new("--local") { Description = "Collect from this machine only, without kubectl" };
+
+    private readonly Option<bool> _redact = new("--redact") { Description = "Replace names and addresses in all files, as fabric journal export does" };
+
+    private readonly Option<string?> _key =
+        new("--redact-key") { Description = "Bundles with the same key have the same replacements. Keep the key secret", HelpName = "TEXT" };
+
+    public Command Make()
+    {
+        var command = new Command(Name,
+            """
+            Writes one file with the cluster's objects, and the logs, journals, flows, routes and rules of all nodes. fabric ui --journal opens it.
+
+            It runs on your machine, and takes kubectl's connection options such as --context. Exit code 3: the file lacks a node.
+            """)
+        {
+            _file, _since, _nodes, _redact, _key, _local, _history.Journals, _switch.Database, _switch.RunDirectory,
+        };
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var since = HistoryOptions.Bound(parsed.GetValue(_since), _since.Name, now)!.Time
+            ?? throw new CommandException(ExitCode.Usage, $"--since {parsed.GetValue(_since)} is the number of an event in one journal: give a time");
+        var file = parsed.GetValue(_file) ?? $"fabric-support-{now:yyyyMMdd'T'HHmmss'Z'}.tar.gz";
+        if (file != StandardOutput && (Path.Exists(file) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(file)))))
+            throw new CommandException(ExitCode.Usage, $"{file} already exists, or its folder does not: name another file");
+        using var bundle = new SupportBundle();
+        var isComplete = true;
+        if (parsed.GetValue(_local))
+        {
+            var machine = new NodeCollector(await _history.FindOneAsync(parsed, cancellationToken), parsed.GetValue(common.AdminSocket)!,
+                parsed.GetValue(_switch.Database)!, parsed.GetValue(_switch.RunDirectory)!);
+            await machine.CollectAsync(bundle, since, cancellationToken);
+        }
+        else
+        {
+            string[] named = parsed.GetValue(_nodes)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                ?? (parsed.GetValue(common.Node) is { } one ? [one] : []);
+            isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(named);
+        }
+        var redaction = parsed.GetValue(_redact) || parsed.GetValue(_key) is not null ? Redaction.WithKey(parsed.GetValue(_key)) : null;
+        bundle.WriteMissing();
+        if (redaction is not null)
+            await new BundleRedactor(bundle, redaction).RunAsync(cancellationToken);
+        if (file == StandardOutput)
+        {
+            await using var output = Console.OpenStandardOutput();
+            await bundle.PackAsync(output, cancellationToken);
+        }
+        else
+        {
+            await bundle.SaveAsync(file, cancellationToken);
+            var made = new SupportBundleMade(file, new FileInfo(file).Length, bundle.NodeFolders.Length, redaction is not null, bundle.Missing);
+            await Answer.WriteAsync(common, parsed, made, json => json.SupportBundleMade, Write);
+        }
+        return isComplete ? ExitCode.Ok : ExitCode.Unreachable;
+    }
+
+    private static void Write(SupportBundleMade made, TextWriter output)
+    {
+        foreach (var missing in made.Missing)
+            output.Write($"missing: {missing}\n");
+        output.Write(
+            $"{made.Bundle}: {made.Nodes} {(made.Nodes == 1 ? "node" : "nodes")}{(made.IsRedacted ? ", redacted" : "")}, {Words.Bytes(made.SizeBytes)}\n");
+        output.Write($"to open it: fabric ui --journal {made.Bundle}\n");
+    }
+}

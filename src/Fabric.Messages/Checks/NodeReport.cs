@@ -1,0 +1,30 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>What <c>fabric-node check</c> prints for <c>fabric check</c>.</summary>
+/// <param name="Underlay">Null if the options are invalid, or the node has no underlay address.</param>
+public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderlay? Underlay);
+
+/// <summary>How the agent would use the node's network.</summary>
+/// <param name="PacketBytes">The size of a tunnel packet that carries a pod's largest packet.</param>
+/// <param name="OverlayPort">0 for GRE.</param>
+/// <param name="AgentPort">The TCP port for other agents; 0 if there is none.</param>
+/// <param name="OtherPorts">The TCP ports of metrics and health checks.</param>
+public sealed record NodeUnderlay(
+    ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts);
+
+/// <summary>What <c>fabric-node dry-run</c> prints: how this version would change a node's bridge.</summary>
+/// <param name="From">The version of the agent that wrote the journal last.</param>
+/// <param name="Connections">How many connections were evaluated with the old and the new flows.</param>
+public sealed record DryRunReport(
+    string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts);
+
+/// <param name="IsCut">Whether the connection works now, and would not.</param>
+public sealed record VerdictChange(string Connection, string Before, string After, bool IsCut);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(NodeReport))]
+[JsonSerializable(typeof(DryRunReport))]
+public sealed partial class CheckJson : JsonSerializerContext;

@@ -1,0 +1,100 @@
+using System.CommandLine;
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Install;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Checks;
+
+/// <summary>The commands that <c>fabric check</c> runs on each node. They take the agent's options, print JSON, and change nothing.</summary>
+public sealed class CheckCommands(string version, TimeProvider time)
+{
+    private readonly Option<string?> _config = new("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
+
+    private readonly Option<string> _host = new("--host")
+    {
+        Description = "The directory where the host's root directory is mounted.", HelpName = "DIR", DefaultValueFactory = _ => "/",
+    };
+
+    /// <summary><c>fabric-node check</c></summary>
+    public Command Check()
+    {
+        var own = Addresses("--node-address", "An InternalIP of this node's Node object.");
+        var peers = Addresses("--peer-address", "An address of another node.");
+        var installsOvs = new Option<bool>("--installs-ovs") { Description = "Open vSwitch will be installed in pods." };
+        var command = new Command("check", "Checks whether this machine can run the agent. fabric check runs it on each node.\n\n"
+            + "Example:\n  fabric-node check --config /etc/fabric/fabric.yaml") { _config, _host, own, peers, installsOvs };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (Read(parsed) is not { } options)
+                return 2;
+            var host = HostOf(parsed);
+            var network = new NetworkChecks(options, parsed.GetValue(own) ?? [], parsed.GetValue(peers) ?? []);
+            var report = new NodeReport(
+            [
+                KernelChecks.Modules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim()),
+                KernelChecks.Nftables(),
+                await OvsCheck.RunAsync(options, host, parsed.GetValue(installsOvs), time, cancellationToken),
+                .. network.Run(),
+                FirewallCheck.Run(),
+                CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
+            ], network.Underlay);
+            Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
+            return report.Results.Any(r => r.Status == CheckStatus.Failed) ? 1 : 0;
+        });
+        return command;
+    }
+
+    /// <summary><c>fabric-node dry-run</c></summary>
+    public Command DryRun()
+    {
+        var command = new Command("dry-run", "Replays this node's journal, and lists the flows and verdicts that this version would change. "
+            + "fabric check upgrade runs it on each node.\n\nExample:\n  fabric-node dry-run --config /etc/fabric/fabric.yaml") { _config, _host };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            if (Read(parsed) is not { } options)
+                return 2;
+            try
+            {
+                var journal = Path.Combine(options.StateDir, StateDirectory.JournalName);
+                var found = HostOf(parsed).Find(journal) ?? throw new HistoryException($"there is no journal at {journal}");
+                var report = await new DryRun(options, found, version, time).RunAsync(cancellationToken);
+                Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.DryRunReport));
+                return 0;
+            }
+            catch (Exception e) when (e is HistoryException or JournalException)
+            {
+                await Console.Error.WriteLineAsync($"fabric-node: {e.Message}");
+                return 1;
+            }
+        });
+        return command;
+    }
+
+    private static Option<IpAddress[]> Addresses(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "ADDR",
+        CustomParser = given =>
+        {
+            foreach (var token in given.Tokens.Where(t => !IpAddress.TryParse(t.Value, null, out _)))
+                given.AddError($"{name}: '{token.Value}' is not an IP address");
+            return given.Errors.Any() ? [] : [.. given.Tokens.Select(t => IpAddress.Parse(t.Value))];
+        },
+    };
+
+    private HostTree HostOf(ParseResult parsed) => new(parsed.GetValue(_host)!.TrimEnd('/'));
+
+    /// <returns>Null after it has printed what is wrong with them.</returns>
+    private NodeOptions? Read(ParseResult parsed)
+    {
+        var errors = new List<string>();
+        var raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
+        var options = new NodeOptionsCheck(raw, errors).Run(Environment.MachineName);
+        errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
+        return options;
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Checks;
+
+/// <summary>Compares the flows in a journal with those that this version plans for the same state.</summary>
+internal sealed class DryRun(NodeOptions options, string journal, string version, TimeProvider time)
+{
+    /// <summary>A running agent records flows and Services up to a second after the state that caused them.</summary>
+    private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(2);
+
+    /// <exception cref="HistoryException">This version can't replay the journal.</exception>
+    public async Task<DryRunReport> RunAsync(CancellationToken cancellationToken)
+    {
+        var first = await CompareAsync(cancellationToken);
+        if (first.Added.IsEmpty && first.Removed.IsEmpty)
+            return first;
+        await Task.Delay(RecordingDelay, time, cancellationToken);
+        var second = await CompareAsync(cancellationToken);
+        return second with
+        {
+            Added = [.. second.Added.Intersect(first.Added)],
+            Removed = [.. second.Removed.Intersect(first.Removed)],
+            Verdicts = [.. second.Verdicts.Intersect(first.Verdicts)],
+        };
+    }
+
+    private async Task<DryRunReport> CompareAsync(CancellationToken cancellationToken)
+    {
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        var past = await history.StateAsync((EventBound?)null, cancellationToken);
+        var services = await ServiceHistory.AtAsync(journal, null, cancellationToken);
+        if ((past.StoppedAt ?? services.StoppedAt) is { } stop)
+            throw new HistoryException($"version {version} can't replay the journal: {stop}");
+        // Other programs' changes to the bridge are not this version's doing.
+        var before = await PastNode.OfAsync(past with { State = past.State with { Drift = null } }, services.State, new FlowTexts(history), cancellationToken);
+        var plan = options.Datapath.NewFlowPlan();
+        plan.HasMeters = true;
+        var after = before.With(before.State, plan.For(before.State).Values.SelectMany(flows => flows)
+            .Aggregate(RecordedFlows.Empty, (flows, planned) => flows.Add(planned.Text.Id, planned.Flow)));
+        var (old, planned) = (TextsOf(before), TextsOf(after));
+        PacketQuestion[] packets = old.SetEquals(planned) ? [] : [.. DryRunPackets.Of(before.State, Path.GetDirectoryName(journal)!)];
+        var verdicts = ImmutableArray.CreateBuilder<VerdictChange>();
+        var exchanges = new Exchanges(new RecordedTracer());
+        foreach (var packet in packets)
+        {
+            var (was, now) = (await exchanges.SendAsync([before], packet, cancellationToken), await exchanges.SendAsync([after], packet, cancellationToken));
+            // A drop in another table is the same verdict.
+            if (was.IsAnswered != now.IsAnswered || was.IsAnswered && was.ToString() != now.ToString())
+                verdicts.Add(new VerdictChange(packet.ToString(), was.ToString(), now.ToString(), was.IsAnswered && !now.IsAnswered));
+        }
+        return new DryRunReport(before.State.Agent!.Version, version, planned.Count, [.. old.Except(planned)], [.. planned.Except(old)], packets.Length,
+            verdicts.ToImmutable());
+    }
+
+    private static ImmutableSortedSet<string> TextsOf(PastNode node) =>
+        node.Tables.All.Select(flow => flow.ToString()).ToImmutableSortedSet(StringComparer.Ordinal);
+}

@@ -1,0 +1,54 @@
+using Fabric.Entities;
+using Fabric.Linux.Nftables;
+using Fabric.Messages;
+
+namespace Fabric.Node.Checks;
+
+/// <summary>Finds host firewalls that don't let pods' packets through the gateway.</summary>
+/// <remarks>It reads rules and does not evaluate them, so it only warns. It can't see rules of iptables-legacy.</remarks>
+internal static class FirewallCheck
+{
+    private const string Name = "firewall";
+
+    private static readonly string s_gateway = GatewayShape.Device.Value;
+
+    public static CheckResult Run()
+    {
+        try
+        {
+            using var nft = Nftables.Open();
+            return Of(nft.Run("list chains"), table => nft.Run($"list table {table}"));
+        }
+        catch (NftablesException e)
+        {
+            return CheckResult.Skip(Name, e.Message);
+        }
+    }
+
+    /// <param name="chains">The output of <c>nft list chains</c>.</param>
+    /// <param name="rulesOf">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only suspects are listed.</param>
+    internal static CheckResult Of(string chains, Func<string, string> rulesOf)
+    {
+        var table = "";
+        foreach (var words in chains.Split('\n').Select(line => line.Split([' ', '\t', ';'], StringSplitOptions.RemoveEmptyEntries)))
+        {
+            if (words is ["table", var family, var name, ..])
+                table = $"{family} {name}";
+            if (words is not ["type", "filter", "hook", "forward", ..])
+                continue;
+            if (table == "inet firewalld" && !rulesOf(table).Split('\n').Any(rule => Names(rule) && rule.Contains("_trusted", StringComparison.Ordinal)))
+            {
+                return CheckResult.Warn(Name, $"firewalld does not trust {s_gateway}",
+                    $"firewall-cmd --permanent --zone=trusted --add-interface={s_gateway}; firewall-cmd --reload");
+            }
+            if (words is [.., "policy", "drop"] && !Names(rulesOf(table)))
+            {
+                return CheckResult.Warn(Name, $"the table {table} drops forwarded packets by default, and has no rule for {s_gateway}",
+                    $"accept forwarded packets from and to {s_gateway} (docs/install/distributions.md)");
+            }
+        }
+        return CheckResult.Pass(Name, "no nftables chain drops pods' packets by default");
+    }
+
+    private static bool Names(string rules) => rules.Contains($"\"{s_gateway}\"", StringComparison.Ordinal);
+}

@@ -1,0 +1,50 @@
+using Fabric.Entities;
+using Fabric.Linux.Nftables;
+using Fabric.Messages;
+using Fabric.Node.Install;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Checks;
+
+/// <summary>Whether the kernel has what the agent needs.</summary>
+internal static class KernelChecks
+{
+    private const string Features = """
+        table inet fabric-check {
+            chain prerouting { type nat hook prerouting priority dstnat; fib daddr type local tcp dport 1 dnat ip to 192.0.2.1; }
+            chain postrouting { type nat hook postrouting priority srcnat; ct state new masquerade; }
+        }
+        """;
+
+    /// <param name="release">The kernel's, as <c>uname -r</c> prints it.</param>
+    public static CheckResult Modules(NodeOptions options, HostTree host, string release)
+    {
+        const string Name = "kernel-modules";
+        if (!DatapathTypes.IsKernel(options.DatapathType))
+            return CheckResult.Pass(Name, $"Linux {release}; the userspace datapath needs no module");
+        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }];
+        // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
+        var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Find($"/lib/modules/{release}/{file}")).OfType<string>()
+            .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();
+        string[] missing = [.. needed.Where(module => host.Find($"/sys/module/{module}") is null && !installed.Contains(module))];
+        return missing.Length == 0
+            ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
+            : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
+                "install your distribution's extra kernel modules, or use the userspace datapath (datapath-type: netdev)");
+    }
+
+    public static CheckResult Nftables()
+    {
+        const string Name = "nftables";
+        try
+        {
+            using var nft = Linux.Nftables.Nftables.Open();
+            nft.Check(Features);
+            return CheckResult.Pass(Name, "has NAT, masquerading and route lookups");
+        }
+        catch (NftablesException e)
+        {
+            return CheckResult.Fail(Name, e.Message, "use a kernel with CONFIG_NFT_FIB_INET, CONFIG_NFT_NAT and CONFIG_NFT_MASQ");
+        }
+    }
+}

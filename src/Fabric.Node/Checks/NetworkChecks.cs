@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using System.Net;
+using Fabric.Datapath;
+using Fabric.Entities;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+using Fabric.Node.Options;
+using static Fabric.Datapath.Drivers.Underlay;
+
+namespace Fabric.Node.Checks;
+
+/// <summary>Whether the node's addresses, routes and MTU fit the options.</summary>
+/// <param name="named">The addresses in its Node object.</param>
+internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAddress[] peers)
+{
+    /// <summary>RFC 8200, section 5.</summary>
+    private const int MinIpv6Mtu = 1280;
+
+    /// <summary>Known after <see cref="Run"/>, if the node has an underlay address.</summary>
+    public NodeUnderlay? Underlay { get; private set; }
+
+    public CheckResult[] Run()
+    {
+        try
+        {
+            var addresses = !options.UnderlayAddresses.IsEmpty ? options.UnderlayAddresses
+                : Choose(named, IsOwn) is { IsEmpty: false } own ? own
+                : DefaultAddress();
+            return [Cidrs(addresses), PodMtu(addresses)];
+        }
+        catch (AgentException e)
+        {
+            return [CheckResult.Fail("mtu", e.Message, "give the node an InternalIP that one of its interfaces has (kubelet --node-ip)")];
+        }
+    }
+
+    private CheckResult PodMtu(ImmutableArray<IpAddress> addresses)
+    {
+        const string Name = "mtu";
+        var overhead = (options with { UnderlayAddresses = addresses }).OverheadBytes;
+        var path = Mtu(addresses, peers).Narrowest;
+        var mtu = options.MtuBytes ?? path.MtuBytes - overhead;
+        Underlay = new NodeUnderlay(addresses, Math.Min(mtu + overhead, path.MtuBytes), overhead, options.OverlayPort,
+            options.UsesRemoting ? options.RemotingAddress?.Port ?? NodeOptions.RemotingPort : 0,
+            [.. ((IPEndPoint?[])[options.MetricsAddress, options.HealthAddress]).OfType<IPEndPoint>().Select(e => e.Port)]);
+        return mtu + overhead > path.MtuBytes
+            ? CheckResult.Fail(Name, $"pods' packets of {mtu} bytes don't fit through {path.Name}",
+                $"set mtu to auto, or to at most {path.MtuBytes - overhead}")
+            : mtu < MinIpv6Mtu && options.ClusterCidrs.Any(c => c.IsV6)
+            ? CheckResult.Fail(Name, $"pods get the MTU {mtu}, and IPv6 needs {MinIpv6Mtu}", $"raise the underlay's MTU to {MinIpv6Mtu + overhead}")
+            : CheckResult.Pass(Name, $"pods get {mtu}, through {path.Name}");
+    }
+
+    private CheckResult Cidrs(ImmutableArray<IpAddress> addresses)
+    {
+        const string Name = "cidr-overlap";
+        (string Option, Cidr Cidr)[] used =
+            [.. options.ClusterCidrs.Select(c => ("cluster-cidr", c)), .. options.ServiceCidrs.Select(c => ("service-cidr", c))];
+        if (used.FirstOrDefault(u => addresses.Any(u.Cidr.Contains)) is ({ } option, var around))
+            return CheckResult.Fail(Name, $"{option} {around} contains the node's own address", "use a CIDR outside the nodes' network");
+        using var netlink = RouteNetlink.Open();
+        var links = netlink.ListLinks().Where(link => !CarriesPods(link)).ToDictionary(link => link.Index, link => link.Name);
+        string[] hidden =
+        [
+            .. from use in used
+               from route in netlink.ListRoutes(use.Cidr.Network.NetFamily)
+               let destination = new Cidr(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength)
+               where links.ContainsKey(route.LinkIndex) && use.Cidr.Contains(destination)
+               select $"{destination} dev {links[route.LinkIndex]} is inside {use.Option} {use.Cidr}",
+        ];
+        return hidden.Length == 0 ? CheckResult.Pass(Name, "no route of the node leads into the pod or Service CIDRs")
+            : CheckResult.Warn(Name, $"the route {hidden[0]}{(hidden.Length > 1 ? $", and so are {hidden.Length - 1} more" : "")}",
+                "the node can't reach pods or Services at these addresses: remove the route, or use another CIDR");
+    }
+
+    private bool CarriesPods(Link link) => link.Name == GatewayShape.Device.Value || link.Name == "kube-ipvs0"
+        || options.HasFlannelPeers && (link.Name == "cni0" || link.Name.StartsWith("flannel", StringComparison.Ordinal));
+}

@@ -1,0 +1,43 @@
+using Fabric.Messages;
+
+namespace Fabric.Cli.Tests;
+
+/// <summary>The outcomes that CheckTests can't plant on a cluster.</summary>
+public sealed class PodDiagnosisTests
+{
+    private static readonly TemporaryPod s_pod = new("check", "pod", [], null);
+
+    [Theory]
+    [InlineData(PodProbes.AcrossNodes, "no reply", false, false, CheckStatus.Failed, "Fabric drops TCP to 10.244.2.5 port 8080 on node-b: the verdict")]
+    [InlineData(PodProbes.AcrossNodes, "no reply", true, false, CheckStatus.Failed, "the underlay's fault")]
+    [InlineData(PodProbes.SameNode, "no reply", true, false, CheckStatus.Failed, "Fabric's fault")]
+    [InlineData(PodProbes.Services, "no reply", true, true, CheckStatus.Failed, "the host's fault")]
+    [InlineData(PodProbes.AcrossNodes, null, false, false, CheckStatus.Warning, "got a reply, but the trace says: the verdict")]
+    [InlineData(PodProbes.Policies, null, false, false, CheckStatus.Failed, "got a reply, although a policy forbids it")]
+    [InlineData(PodProbes.Policies, "no reply", true, false, CheckStatus.Warning, "got no reply, but the trace says")]
+    public async Task A_result_and_its_trace_say_whose_fault_it_is(
+        string check, string? error, bool isAnswered, bool endsAtHost, CheckStatus status, string message)
+    {
+        var diagnosis = new PodDiagnosis(new Dictionary<string, string>(), [(Sent(check), new ProbeResult(error))]);
+
+        var result = Assert.Single(await diagnosis.ExplainAsync(_ => Task.FromResult<ProbeTrace?>(new ProbeTrace(isAnswered, endsAtHost, "the verdict"))));
+
+        Assert.Equal(status, result.Status);
+        Assert.Contains(message, result.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_broken_overlay_is_reported_once_with_its_own_port()
+    {
+        var diagnosis = new PodDiagnosis(new Dictionary<string, string> { ["overlay"] = "Geneve" },
+            [.. ((string[])[PodProbes.AcrossNodes, PodProbes.FullMtu, PodProbes.Services]).Select(check => (Sent(check), new ProbeResult("no reply")))]);
+
+        var results = await diagnosis.ExplainAsync(_ => Task.FromResult<ProbeTrace?>(new ProbeTrace(IsAnswered: true, EndsAtHost: false, "")));
+
+        Assert.Equal([CheckStatus.Failed, CheckStatus.Skipped, CheckStatus.Skipped], results.Select(r => r.Status));
+        Assert.Equal("allow UDP port 6081 between all nodes", results[0].Remedy);
+    }
+
+    private static PodProbe Sent(string check) => new(check, "node-a", s_pod, check == PodProbes.SameNode ? "node-a" : "node-b",
+        new Probe(check == PodProbes.Policies ? ProbeKind.TcpDenied : ProbeKind.Tcp, IpAddress.Parse("10.244.2.5"), PodProbes.Port));
+}
