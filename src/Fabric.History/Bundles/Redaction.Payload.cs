@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.History;
@@ -124,5 +125,5 @@ public sealed partial class Redaction
 
     private static PersistenceId? PersistenceIdOf(string text) =>
         text.AsSpan().ContainsAny(" #") || !PersistenceId.TryParse(text, null, out var stream)
-            || stream.Kind is not ("port" or "tunnel" or "node" or "node-networks") ? null : stream;
+            || stream.Kind is not ("port" or "tunnel" or ClusterObserver.PersistenceKind) && !IsPerNode(stream) ? null : stream;
 }

@@ -67,7 +67,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         var redacted = stream.Kind switch
         {
             "port" => new PersistenceId(stream.Kind, Attachment(stream.Key)),
-            "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind => new PersistenceId(stream.Kind, Node(stream.Key)),
+            _ when IsPerNode(stream) => new PersistenceId(stream.Kind, Node(stream.Key)),
             ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source)
                 && source.Kind is PoliciesChanged.StreamKind or EgressChanged.StreamKind =>
                 ClusterObserver.Id(Stream(source)),
@@ -83,6 +83,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             Stream(new PersistenceId(ServiceEvents.StreamKind, stream.Key));
         return redacted;
     }
+
+    private static bool IsPerNode(PersistenceId stream) =>
+        stream.Kind is "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind;
 
     private string Node(string name) => Known("node", name);
 
@@ -110,7 +113,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     }
 
     /// <summary>A text of any form: addresses, ids and known names in it are replaced, everything else stays.</summary>
-    private string Sentence(string text, bool withNames = true) => Token().Replace(text, match =>
+    private string Sentence(string text, bool withNames = true) => Token().Replace(LoadedVtep().Replace(text, Vtep), match =>
     {
         var token = match.Value;
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
@@ -124,23 +127,33 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             : token;
     });
 
+    private string Vtep(Match match) =>
+        $"{pseudonyms.Address(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
+
     /// <summary>ADDRESS or ADDRESS/PREFIX; a CIDR without host bits stays one.</summary>
     private string Address(string token)
     {
         var end = token.IndexOf('/') is > 0 and var slash ? slash : token.Length;
+        // In a sentence, punctuation may follow an IPv6 address.
         if (!IpAddress.TryParse(token.AsSpan(0, end), null, out var address))
-            return token;
+            return token is [_, .., ':' or '.'] ? Address(token[..^1]) + token[^1] : token;
         var redacted = pseudonyms.Address(address);
         return Cidr.TryParse(token, null, out var cidr) ? $"{new Cidr(redacted, cidr.PrefixLength)}" : $"{redacted}{token[end..]}";
     }
 
+    /// <summary>A learn action has the address as a number.</summary>
+    [GeneratedRegex("(?<=load:0x)[0-9a-f]{1,8}(?=->NXM_NX_TUN_IPV4_DST)")]
+    private static partial Regex LoadedVtep();
+
     [GeneratedRegex("cookie=0x(?<bits>[0-9a-f]{1,16})")]
     private static partial Regex CookieText();
 
+    // An address may follow a word and a colon (set_field:), and precede a port.
     // A run of 12 or more hexadecimal digits is an id anywhere. Shorter ids are known from the streams' names.
     [GeneratedRegex("""
-        (?<mac>(?<![0-9a-fA-F:])([0-9a-f]{2}:){5}[0-9a-f]{2}(?![0-9a-fA-F:]))
-        |(?<ip>(?<![0-9a-fA-F:.])([0-9]+\.[0-9]+\.[0-9]+\.[0-9]+|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*)(/[0-9]+)?(?![0-9a-fA-F:]))
+        (?:(?<![0-9a-fA-F:])|(?<=[g-zG-Z_][A-Za-z]*:))(?<mac>([0-9a-f]{2}:){5}[0-9a-f]{2})(?!:?[0-9a-fA-F])
+        |(?<![0-9.])(?<ip>[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(/[0-9]+(?![0-9]|\.[0-9]))?)
+        |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
         |(?<id>(?<![0-9A-Za-z])[0-9a-f]{12,}(?![0-9A-Za-z]))
         |(?<name>[0-9A-Za-z][0-9A-Za-z.-]*)
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]

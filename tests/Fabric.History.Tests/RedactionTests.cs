@@ -1,0 +1,58 @@
+using System.Text;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.History.Tests;
+
+public sealed class RedactionTests
+{
+    private readonly Redaction _redaction = Redaction.WithKey("secret");
+
+    [Theory]
+    [InlineData("set_field:{0}->tun_dst", "172.30.7.2")]
+    [InlineData("set_field:{0}->tun_ipv6_dst", "fd00:90:7::2")]
+    [InlineData("set_field:{0}->eth_dst", "0a:58:0a:f4:01:0b")]
+    [InlineData("nat(dst={0}:8080)", "10.244.2.5")]
+    [InlineData("nat(dst=[{0}]:8080)", "fd00:244:1::5")]
+    [InlineData("https://{0}:6443/api", "172.30.7.9")]
+    [InlineData("no route to {0}: unreachable", "172.30.7.2")]
+    [InlineData("no route to {0}: unreachable", "fd00:90:7::2")]
+    [InlineData("its MAC is {0}: changed", "0a:58:0a:f4:01:0b")]
+    [InlineData("the VTEP is {0}.", "fd00:90:7::2")]
+    [InlineData("pods {0}.", "10.244.2.0/24")]
+    public void An_address_gets_the_same_pseudonym_wherever_it_stands(string context, string address)
+    {
+        var pseudonym = _redaction.Redact(address);
+
+        Assert.NotEqual(address, pseudonym);
+        Assert.Equal(context.Replace("{0}", pseudonym, StringComparison.Ordinal), _redaction.Redact(context.Replace("{0}", address, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void An_address_that_a_learn_action_has_as_a_number_gets_it_too() => Assert.Equal(
+        $"load:0x{IpAddress.Parse(_redaction.Redact("172.30.7.2")).Bits:x}->NXM_NX_TUN_IPV4_DST[]", _redaction.Redact("load:0xac1e0702->NXM_NX_TUN_IPV4_DST[]"));
+
+    [Theory]
+    [InlineData("node/berlin")]
+    [InlineData("node-networks/berlin")]
+    [InlineData("node-egress/berlin")]
+    [InlineData("policies/berlin")]
+    [InlineData("services/berlin")]
+    [InlineData("tunnel/berlin")]
+    public void A_stream_that_a_payload_names_gets_the_pseudonym_of_its_node(string stream)
+    {
+        var snapshot = new Snapshot(new PersistenceId("bridge", "br-int"), 1, "state", default, Encoding.UTF8.GetBytes($$"""{"source":"{{stream}}"}"""));
+
+        var payload = Encoding.UTF8.GetString(_redaction.Snapshot(snapshot).Payload.Span);
+
+        Assert.Equal($$"""{"source":"{{stream.Replace("berlin", _redaction.Learn("node", "berlin"), StringComparison.Ordinal)}}"}""", payload);
+    }
+
+    [Theory]
+    [InlineData("2026-05-04T03:02:01.250Z")]
+    [InlineData("set_field:0x1/0x1f->reg0,goto_table:20")]
+    [InlineData("set_field:0a:fa:b0:00:00:01->eth_src")]
+    [InlineData("dl_dst=00:00:00:00:00:00/01:00:00:00:00:00")]
+    [InlineData("set_field:ff02::1:ff00:0/104->ipv6_dst")]
+    public void Other_text_stays(string text) => Assert.Equal(text, _redaction.Redact(text));
+}
