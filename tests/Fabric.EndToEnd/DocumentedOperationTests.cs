@@ -45,6 +45,7 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
         var pods = await lab.PodsAsync("web", "client");
         Assert.DoesNotContain(" warn: ", guide.Shell("kubectl logs -n fabric-system --all-pods --tail=-1 daemonset/fabric-node"), StringComparison.Ordinal);
         Assert.DoesNotContain("upgrade", Status(), StringComparison.Ordinal);
+        Assert.DoesNotContain("warning", guide.Shell("fabric check"), StringComparison.Ordinal);
         using (LabTraffic.Serve(pods[0].Network!, Port, "web"))
         using (LabTraffic.Serve(pods[2].Network!, Port, "web"))
         {

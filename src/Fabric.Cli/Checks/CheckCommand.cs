@@ -14,8 +14,8 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
 
     private readonly Option<string[]> _values = new("--values", "-f")
     {
-        Description = "A values file of the Helm chart, with the image and options to check. Default: those that are installed", HelpName =
-            "FILE", Recursive = true,
+        Description = "A values file of the Helm chart, with the image and options to check. Default: those that are installed",
+        HelpName = "FILE", Recursive = true,
     };
 
     private readonly Option<string?> _image =
@@ -62,8 +62,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
             throw new CommandException(ExitCode.Usage, $"--pod-timeout {parsed.GetValue(_timeout)}: give 1 to 900 seconds");
         var api = new KubectlReader(kubectl);
         var installation = await InstallationAsync(parsed, isUpgrade, cancellationToken);
-        string[] named = parsed.GetValue(_nodes)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            ?? (parsed.GetValue(common.Node) is { } one ? [one] : []);
+        var named = common.NodesIn(parsed, _nodes);
         var all = await ClusterNode.ListAsync(api, named, cancellationToken);
         var nodes = named.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
         WaitingLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
@@ -77,8 +76,8 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
             foreach (var group in Groups([.. nodes.Where(node => !node.IsSilent)]))
                 results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, cluster, group));
         }
-        var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results], isUpgrade
-            ? upgrade.Changes : null);
+        var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
+            isUpgrade ? upgrade.Changes : null);
         await Answer.WriteAsync(common, parsed, report, json => json.CheckReport, (r, output) => CheckView.Write(r, parsed.GetValue(common.Verbose), output));
         return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
     }

@@ -13,8 +13,9 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
     private static readonly Version s_minVersion = new(1, 25), s_admissionPolicies = new(1, 30);
 
     private static readonly string[] s_otherPlugins =
-        ["antrea-agent", "aws-node", "calico-node", "canal", "cilium", "kindnet", "kube-flannel-ds", "kube-flannel", "kube-router", "ovnkube-node",
-            "weave-net"];
+    [
+        "antrea-agent", "aws-node", "calico-node", "canal", "cilium", "kindnet", "kube-flannel-ds", "kube-flannel", "kube-router", "ovnkube-node", "weave-net",
+    ];
 
     private static readonly string[] s_otherPolicyGroups = [".crd.projectcalico.org", ".cilium.io", ".crd.antrea.io"];
 

@@ -22,9 +22,9 @@ internal sealed class PodChecks(CheckRun run)
             [.. nodes.SelectMany(node => ((string[])["open", "isolated"]).Select(role => (role, PodSpecs.Restricted(run.Installation, node.Name))))],
                 run.PodTimeout);
         var pairs = nodes.Zip(pods.Chunk(2), (node, own) => (Node: node, Open: own[0], Isolated: own[1], Fault: own[0].Fault ?? own[1].Fault)).ToList();
-        List<CheckResult> results =
-            [.. pairs.Select(pair => (pair.Fault is null ? CheckResult.Pass(Pods, $"have the addresses {Words.List(pair.Open.Addresses)} and others")
-            : CheckResult.Fail(Pods, $"a test pod does not run: {pair.Fault}", null)) with { Node = pair.Node.Name })];
+        var results = pairs.ConvertAll(pair => pair.Fault is null
+            ? new CheckResult(Pods, pair.Node.Name, CheckStatus.Passed, "start under Pod Security restricted")
+            : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}"));
         var running = pairs.Where(pair => pair.Fault is null).ToList();
         var sessions =
             running.SelectMany(pair => new[] { pair.Open, pair.Isolated }).ToDictionary(pod => pod, pod => new ProbeSession(run.Kubectl, pod, run.Token));
@@ -46,8 +46,7 @@ internal sealed class PodChecks(CheckRun run)
         }
         finally
         {
-            foreach (var session in sessions.Values)
-                session.Dispose();
+            await ProbeSession.CloseAsync(sessions.Values);
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         }
         finally
         {
-            sessions.ForEach(session => session.Dispose());
+            await ProbeSession.CloseAsync(sessions);
         }
     }
 
@@ -48,8 +48,8 @@ internal sealed class UnderlayChecks(CheckRun run)
         var (own, peer) = (from.Underlay, to.Underlay);
         // The agent tunnels over the first family that both nodes have.
         if (peer.Addresses.Where(a => own.Addresses.Any(o => o.IsV6 == a.IsV6)).ToList() is not [var address, ..])
-            return [CheckResult.Fail(OverlayPort, $"it has no IP family in common with {to.Node}", "give all nodes an address of one family") with { Node =
-                from.Node }];
+            return [new(OverlayPort, from.Node, CheckStatus.Failed, $"it has no IP family in common with {to.Node}",
+                "give all nodes an address of one family")];
         var size = Math.Min(own.PacketBytes, peer.PacketBytes);
         Probe[] probes = [new(ProbeKind.Tcp, address, peer.AgentPort), new(ProbeKind.UdpWhole, address, peer.OverlayPort, size)];
         probes = [.. probes.Where(probe => probe.Port > 0)];

@@ -44,8 +44,8 @@ internal sealed class UpgradeChecks(CheckRun run)
         return
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
-            CheckResult.Pass("flows", isSame
-                ? $"none of {report.Flows} changes" : $"{report.Removed.Length} removed and {report.Added.Length} added, making {report.Flows}"),
+            CheckResult.Pass("flows", isSame ? $"none of {report.Flows} changes"
+                : $"{report.Removed.Length} removed and {report.Added.Length} added, making {report.Flows}"),
             cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
             : !report.Verdicts.IsEmpty
                 ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)

@@ -50,6 +50,10 @@ internal sealed class CommonOptions
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(Output) == "json";
 
+    /// <summary>The names in a command's list of nodes, or else that of --node.</summary>
+    public string[] NodesIn(ParseResult parsed, Option<string?> list) =>
+        (parsed.GetValue(list) ?? parsed.GetValue(Node) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
     /// <param name="asksAll">Whether the command heeds --all-nodes.</param>
     /// <exception cref="CommandException">--node names no node, or --all-nodes is given in vain.</exception>
     public AgentClient Connect(ParseResult parsed, bool asksAll = false)

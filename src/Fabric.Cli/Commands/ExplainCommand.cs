@@ -19,7 +19,8 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
             Subcommand("port", ("POD|ID|IF", "A pod (NAMESPACE/NAME), a container's id, or an interface on the host"),
                 "Shows the events that created or changed a pod's interface.",
                 PortAsync, "fabric explain port default/web-0", "fabric explain port fab4f1d3f3b0c5e --at -10m"),
-            Subcommand("ip", ("ADDRESS", "An IPv4 or IPv6 address"), "Shows the owner of an address (a pod, a Service or a node), and since when.", AddressAsync,
+            Subcommand("ip", ("ADDRESS", "An IPv4 or IPv6 address"), "Shows the owner of an address (a pod, a Service or a node), and since when.",
+                AddressAsync,
                 "fabric explain ip 10.244.1.3"),
         };
         var drop = TraceCommand.MakeExplainDrop(common);

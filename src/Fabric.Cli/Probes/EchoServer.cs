@@ -13,7 +13,9 @@ internal sealed class EchoServer : IDisposable
     public string? TryListen(Listener listener, string token)
     {
         var address = listener.Address?.ToNet() ?? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any);
-        var socket = new Socket(address.AddressFamily, listener.IsUdp ? SocketType.Dgram : SocketType.Stream, ProtocolType.Unspecified);
+        // .NET sets SO_REUSEADDR only if it is told that the protocol is TCP. Without it, the agent couldn't open the port for a minute afterwards.
+        var (type, protocol) = listener.IsUdp ? (SocketType.Dgram, ProtocolType.Udp) : (SocketType.Stream, ProtocolType.Tcp);
+        var socket = new Socket(address.AddressFamily, type, protocol);
         _sockets.Add(socket);
         try
         {

@@ -4,22 +4,21 @@ using System.Text.Json;
 namespace Fabric.Cli;
 
 /// <summary>A running <c>fabric probe</c> in a pod. Its ports stay open until the session is disposed.</summary>
-internal sealed class ProbeSession : IDisposable
+internal sealed class ProbeSession : IAsyncDisposable
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90), s_closeTimeout = TimeSpan.FromSeconds(3);
 
+    private readonly TemporaryPod _pod;
     private readonly string _token;
     private readonly Process _kubectl;
     private readonly Task<string> _error;
 
     public ProbeSession(Kubectl kubectl, TemporaryPod pod, string token)
     {
-        (Pod, _token) = (pod, token);
+        (_pod, _token) = (pod, token);
         _kubectl = kubectl.Start(pod.Exec("fabric", ProbeCommand.Name), redirected: true, hasInput: true, isQuiet: true);
         _error = _kubectl.StandardError.ReadToEndAsync();
     }
-
-    public TemporaryPod Pod { get; }
 
     public Task<ProbeResponse> ListenAsync(IEnumerable<Listener> listeners, CancellationToken cancellationToken) =>
         AskAsync(new ProbeRequest(_token, [.. listeners], []), cancellationToken);
@@ -28,11 +27,16 @@ internal sealed class ProbeSession : IDisposable
     public async Task<IReadOnlyList<ProbeResult>> SendAsync(IEnumerable<Probe> probes, CancellationToken cancellationToken) =>
         (await AskAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
 
-    public void Dispose()
+    /// <summary>A killed kubectl would leave the probe running, and the next check would find the node's ports taken.</summary>
+    public async ValueTask DisposeAsync()
     {
+        await Kubectl.WriteAsync(_kubectl, []);
+        await Task.WhenAny(_kubectl.WaitForExitAsync(), Task.Delay(s_closeTimeout));
         _kubectl.Kill(entireProcessTree: true);
         _kubectl.Dispose();
     }
+
+    public static Task CloseAsync(IEnumerable<ProbeSession> sessions) => Task.WhenAll(sessions.Select(session => session.DisposeAsync().AsTask()));
 
     /// <exception cref="CommandException">The pod does not answer.</exception>
     private async Task<ProbeResponse> AskAsync(ProbeRequest request, CancellationToken cancellationToken)
@@ -54,6 +58,6 @@ internal sealed class ProbeSession : IDisposable
             fault = e.Message;
         }
         cancellationToken.ThrowIfCancellationRequested();
-        throw new CommandException(ExitCode.Unreachable, $"the test pod {Pod.Namespace}/{Pod.Name} does not answer: {fault.Trim()}");
+        throw new CommandException(ExitCode.Unreachable, $"the test pod {_pod.Namespace}/{_pod.Name} does not answer: {fault.Trim()}");
     }
 }

@@ -16,7 +16,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     [
         "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "networkpolicies", "clusternetworkpolicies", "multi-networkpolicies",
         "network-attachment-definitions", "nodenetworks.fabric.cni.dev", "networks.fabric.cni.dev", "addresspools.fabric.cni.dev",
-            "egressaddresses.fabric.cni.dev",
+        "egressaddresses.fabric.cni.dev",
     ];
 
     private static readonly string[] s_ofFabric = ["daemonsets", "pods", "configmaps", "events"];
@@ -59,14 +59,14 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         await TryAsync(PodsFile, () => kubectl.SaveAsync(["get", "pods", "-A", "-o", "wide"], Path.Combine(bundle.ClusterFolder, PodsFile), cancellationToken));
         await TryAsync("version", () => kubectl.SaveAsync(["get", "--raw", "/version"], Path.Combine(bundle.ClusterFolder, "version.json"), cancellationToken));
         var kinds = s_clusterWide.Select(kind => (Kind: kind, Scope: "-A", File: kind))
-            .Concat(s_ofFabric.Select(kind => (kind, $"--namespace={AgentPods.Namespace}", $"fabric-{kind}")));
+            .Concat(s_ofFabric.Select(kind => (Kind: kind, Scope: $"--namespace={AgentPods.Namespace}", File: $"fabric-{kind}")));
         await Parallel.ForEachAsync(kinds, _parallel, async (objects, _) =>
         {
-            var (exitCode, json, error) = await kubectl.TryAsync(["get", objects.Item1, objects.Item2, "-o", "json"], cancellationToken);
+            var (exitCode, json, error) = await kubectl.TryAsync(["get", objects.Kind, objects.Scope, "-o", "json"], cancellationToken);
             if (exitCode == 0)
-                await File.WriteAllTextAsync(Path.Combine(bundle.ClusterFolder, $"{objects.Item3}.json"), WithoutSecrets(json), cancellationToken);
+                await File.WriteAllTextAsync(Path.Combine(bundle.ClusterFolder, $"{objects.File}.json"), WithoutSecrets(json), cancellationToken);
             else if (!error.Contains("doesn't have a resource type", StringComparison.Ordinal))
-                bundle.Miss(objects.Item1, error);
+                bundle.Miss(objects.Kind, error);
         });
     }
 

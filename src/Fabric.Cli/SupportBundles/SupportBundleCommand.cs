@@ -67,9 +67,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         }
         else
         {
-            string[] named = parsed.GetValue(_nodes)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-                ?? (parsed.GetValue(common.Node) is { } one ? [one] : []);
-            isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(named);
+            isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(common.NodesIn(parsed, _nodes));
         }
         var redaction = parsed.GetValue(_redact) || parsed.GetValue(_key) is not null ? Redaction.WithKey(parsed.GetValue(_key)) : null;
         bundle.WriteMissing();

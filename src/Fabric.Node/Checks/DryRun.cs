@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Options;
@@ -31,11 +32,13 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var past = await history.StateAsync((EventBound?)null, cancellationToken);
-        var services = await ServiceHistory.AtAsync(journal, null, cancellationToken);
-        if ((past.StoppedAt ?? services.StoppedAt) is { } stop)
+        await using var ofServices = await ServiceHistory.OpenAsync(journal, cancellationToken);
+        var services = ofServices is null ? null : await ServiceHistory.AtAsync(journal, null, cancellationToken);
+        if ((past.StoppedAt ?? services?.StoppedAt) is { } stop)
             throw new HistoryException($"version {version} can't replay the journal: {stop}");
         // Other programs' changes to the bridge are not this version's doing.
-        var before = await PastNode.OfAsync(past with { State = past.State with { Drift = null } }, services.State, new FlowTexts(history), cancellationToken);
+        var before = await PastNode.OfAsync(
+            past with { State = past.State with { Drift = null } }, services?.State ?? ServiceState.Empty, new FlowTexts(history), cancellationToken);
         var plan = options.Datapath.NewFlowPlan();
         plan.HasMeters = true;
         var after = before.With(before.State, plan.For(before.State).Values.SelectMany(flows => flows)

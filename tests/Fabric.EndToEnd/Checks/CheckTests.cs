@@ -61,6 +61,13 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
         _manual.Run("operate/security.md", "Replace the certificate authority");
         lab.WaitForAgents();
         lab.Cluster.Kubectl("wait", "-n", "fabric-system", "secret/fabric-remoting", "--for=jsonpath={.data.authority}", "--timeout=60s");
+
+        lab.AddNode();
+        lab.Cluster.Kubectl("wait", "--for=create", "nodenetwork/node3", "--timeout=120s");
+        lab.Cluster.Kubectl("wait", "--for=condition=Ready", "nodenetworks", "--all", "--timeout=120s");
+        using (LabCoreDns.Start(lab.Cluster, lab.Underlay, KubeletLab.ServerAddress))
+            Assert.Matches("across-nodes +passed +node1,node2,node3", _manual.Shell("kubectl fabric check"));
+        MustConvertMetalLbPools();
     });
 
     private void MustNameAMissingModule()
@@ -133,6 +140,35 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             """);
     }
 
+    private void MustConvertMetalLbPools()
+    {
+        foreach (var (kind, plural) in ((string, string)[])[("IPAddressPool", "ipaddresspools"), ("L2Advertisement", "l2advertisements"),
+            ("BGPAdvertisement", "bgpadvertisements")])
+        {
+            lab.Cluster.Apply($$$"""
+                apiVersion: apiextensions.k8s.io/v1
+                kind: CustomResourceDefinition
+                metadata: {name: {{{plural}}}.metallb.io}
+                spec:
+                  group: metallb.io
+                  scope: Namespaced
+                  names: {kind: {{{kind}}}, plural: {{{plural}}}}
+                  versions:
+                    - {name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true} } }
+                """);
+            lab.Cluster.Kubectl("wait", "--for=condition=Established", $"crd/{plural}.metallb.io");
+        }
+        _manual.Shell("""
+            echo '{apiVersion: metallb.io/v1beta1, kind: IPAddressPool, metadata: {name: lan}, spec: {addresses: [10.90.0.96/30], autoAssign: false}}' |
+              sed 's/^/# MetalLB\n/' | kubectl apply -f -
+            kubectl create service loadbalancer shop --tcp 80
+            kubectl patch service shop --subresource status --type merge -p '{"status": {"loadBalancer": {"ingress": [{"ip": "10.90.0.96"}]}}}'
+            fabric convert metallb | kubectl apply -f -
+            kubectl wait addresspool/lan --for 'jsonpath={.status.used}=1' --timeout 60s
+            """);
+        Assert.Equal("10.90.0.96", lab.Cluster.Kubectl("get", "service/shop", "-o", "jsonpath={.status.loadBalancer.ingress[*].ip}"));
+    }
+
     private void DropOnTheWire(string match, Action check)
     {
         // The underlay's bridge may have no netfilter hooks, but its ports do.
@@ -156,7 +192,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
         JsonNode[] results = [.. JsonNode.Parse(json)!["results"]!.AsArray().OfType<JsonNode>()];
         Assert.True(
             results.Any(r => $"{r["check"]} {r["status"]}" == $"{check} failed" && $"{r["message"]} {r["remedy"]}".Contains(text, StringComparison.Ordinal)),
-            $"{check} does not fail with '{text}': {json}");
+            $"{check} does not fail with '{text}':\n{string.Join('\n', results.Where(r => $"{r["status"]}" != "passed").Select(r => r.ToJsonString()))}");
         return results;
     }
 
