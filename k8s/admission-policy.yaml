@@ -103,6 +103,34 @@ spec:
       expression: object.?status.?loadBalancer.?ingress.orValue([]).all(i, has(i.ip) && !has(i.hostname))
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fabric-authority
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: ["secrets"], scope: "*"}
+  matchConditions:
+    - name: is-agent
+      expression: request.userInfo.username == 'system:serviceaccount:fabric-system:fabric-node'
+  variables:
+    # The API server takes it from the pod to which the token is bound.
+    - name: node
+      expression: request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([''])[0]
+  validations:
+    - message: a Fabric agent may create the certificate authority, but not replace it (docs/operate/security.md)
+      expression: size(oldObject.?data.orValue({})) == 0
+    - message: a Fabric agent may not change a Secret's metadata, or make it immutable
+      expression: |-
+        [dyn(object).?metadata.orValue({})].all(n, [dyn(oldObject).?metadata.orValue({})].all(o,
+        n.all(k, k in ['managedFields', 'resourceVersion'] || k in o && n[k] == o[k]) && o.all(k, k in ['managedFields', 'resourceVersion'] || k in n)))
+        && object.?immutable == oldObject.?immutable
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: fabric-nodes
@@ -124,4 +152,12 @@ metadata:
   name: fabric-services
 spec:
   policyName: fabric-services
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fabric-authority
+spec:
+  policyName: fabric-authority
   validationActions: [Deny]

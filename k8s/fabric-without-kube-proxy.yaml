@@ -67,6 +67,10 @@ spec:
                 maxItems: 64
                 minItems: 1
                 type: array
+              autoAssign:
+                description: If false, only objects that request this pool or one
+                  of its addresses get an address from it. The default is true.
+                type: boolean
               egressSelector:
                 description: Selects the EgressAddresses that may use the pool. An
                   empty selector selects all.

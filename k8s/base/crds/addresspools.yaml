@@ -124,6 +124,9 @@ spec:
                     type: string
                     maxLength: 15
                     pattern: '^[^/: ]+$'
+                autoAssign:
+                  type: boolean
+                  description: If false, only objects that request this pool or one of its addresses get an address from it. The default is true.
                 priority:
                   type: integer
                   format: int32
