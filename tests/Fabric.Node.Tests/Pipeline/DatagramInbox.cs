@@ -9,12 +9,17 @@ namespace Fabric.Node.Tests.Pipeline;
 /// <summary>Collects the datagrams that reach an IPv4 UDP port of a namespace.</summary>
 internal sealed class DatagramInbox : IDisposable
 {
+    private const int SolSocket = 1, SoReuseAddr = 2;
+
     private readonly Socket _socket;
     private readonly Channel<string> _received = Channel.CreateUnbounded<string>();
 
     internal DatagramInbox(LabNamespace at, int port)
     {
         _socket = LabTraffic.Open(at, AddressFamily.InterNetwork, SocketType.Dgram);
+        // A process that another test is starting holds the previous inbox's socket until its exec. The socket that was bound last gets the datagrams.
+        // .NET's ReuseAddress would also set SO_REUSEPORT, which spreads them over both.
+        _socket.SetRawSocketOption(SolSocket, SoReuseAddr, BitConverter.GetBytes(1));
         _socket.Bind(new IPEndPoint(IPAddress.Any, port));
         _ = CollectAsync();
     }
