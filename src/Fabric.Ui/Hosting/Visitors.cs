@@ -53,8 +53,8 @@ internal sealed class Visitors
         return isToken || IsSame(SecretOf(context.Request), _key) ? context.Response.WriteAsync(_key) : RefuseAsync(context, Refusal);
     }
 
-    // A closing tab sends its connection's secret id by a beacon, which can't have headers.
-    private static bool IsPublic(HttpContext context) => context.Request.Path == "/_blazor/disconnect"
+    // Blazor sends two requests without the key: for its list of start scripts, and a closing tab's beacon, which has the connection's secret id.
+    private static bool IsPublic(HttpContext context) => context.Request.Path.Value is "/_blazor/initializers" or "/_blazor/disconnect"
         || HttpMethods.IsGet(context.Request.Method) && context.GetEndpoint()?.Metadata.Any(m => m is ComponentTypeMetadata or IAllowAnonymous) == true;
 
     /// <summary>A WebSocket can't have headers either, so SignalR puts the key into its query.</summary>

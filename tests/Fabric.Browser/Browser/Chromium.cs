@@ -35,15 +35,15 @@ public sealed class Chromium : IAsyncDisposable
         }));
     }
 
-    /// <summary>A person with a browser of their own: no other window's cookies are in it.</summary>
+    /// <summary>A person with a browser of their own: it shares no storage with other windows.</summary>
     /// <param name="baseUrl">What addresses without a host mean.</param>
-    /// <param name="cookies">Those of another person (<see cref="IBrowserContext.StorageStateAsync"/>).</param>
-    public async Task<IBrowserContext> OpenAsync(Look look, string? baseUrl = null, string? cookies = null)
+    /// <param name="storage">That of another person (<see cref="IBrowserContext.StorageStateAsync"/>).</param>
+    public async Task<IBrowserContext> OpenAsync(Look look, string? baseUrl = null, string? storage = null)
     {
         var context = await _browser.NewContextAsync(new BrowserNewContextOptions
         {
             BaseURL = baseUrl,
-            StorageState = cookies,
+            StorageState = storage,
             ViewportSize = new ViewportSize { Width = look.Width, Height = look.Height },
             ColorScheme = look.Colors,
             ReducedMotion = ReducedMotion.Reduce,

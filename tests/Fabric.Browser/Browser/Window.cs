@@ -31,14 +31,14 @@ public sealed class Window : IAsyncDisposable
 
     public IPage Page { get; }
 
-    public static async Task<Window> OpenAsync(Chromium chromium, Look? look = null, string? baseUrl = null, string? cookies = null)
+    public static async Task<Window> OpenAsync(Chromium chromium, Look? look = null, string? baseUrl = null, string? storage = null)
     {
-        var context = await chromium.OpenAsync(look ?? new Look(), baseUrl, cookies);
+        var context = await chromium.OpenAsync(look ?? new Look(), baseUrl, storage);
         return new Window(context, await context.NewPageAsync());
     }
 
     /// <summary>What lets the person in again, in another window too.</summary>
-    public Task<string> CookiesAsync() => _context.StorageStateAsync();
+    public Task<string> StorageAsync() => _context.StorageStateAsync();
 
     /// <summary>Runs a test's body. Whatever it does, nothing may be asked of another machine, and no script may complain.</summary>
     /// <param name="name">The test's. Its failure names the picture, which is called so too.</param>

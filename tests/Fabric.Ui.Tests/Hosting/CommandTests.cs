@@ -23,7 +23,7 @@ public sealed class CommandTests : IDisposable
         var page = await browser.GetStringAsync(link);
         await EndAsync(command);
 
-        Assert.Contains("url=/\"", page, StringComparison.Ordinal);
+        Assert.Contains("_framework/start.js", page, StringComparison.Ordinal);
         Assert.Empty(_folder.GetDirectories("fabric-*"));
     }
 
