@@ -19,6 +19,8 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
 
     private static readonly string[] s_otherPolicyGroups = [".crd.projectcalico.org", ".cilium.io", ".crd.antrea.io"];
 
+    private static readonly TimeSpan s_agentTimeout = TimeSpan.FromSeconds(60), s_pollInterval = TimeSpan.FromSeconds(2);
+
     private readonly HashSet<string> _ready = [];
 
     public bool HasReadyAgent(string node) => _ready.Contains(node);
@@ -100,9 +102,19 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
         const string Name = "agents";
         if (nodes.Length == 0)
             return [];
-        var statuses = (await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken))
-            .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
-        return [.. nodes.Select(node => Of(node, statuses.GetValueOrDefault(node.Name)) with { Node = node.Name })];
+        // helm install --wait returns before the agents have reported that they are ready.
+        for (var waited = TimeSpan.Zero; ; waited += s_pollInterval)
+        {
+            var statuses = (await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken))
+                .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
+            CheckResult[] results = [.. nodes.Select(node => Of(node, statuses.GetValueOrDefault(node.Name)) with { Node = node.Name })];
+            if (nodes.All(node => _ready.Contains(node.Name)) || waited >= s_agentTimeout)
+                return results;
+            if (waited == TimeSpan.Zero)
+                WaitingLine.Interrupt($"Waiting up to {s_agentTimeout.TotalSeconds:0} s for agents that are not ready");
+            _ready.Clear();
+            await Task.Delay(s_pollInterval, cancellationToken);
+        }
 
         CheckResult Of(ClusterNode node, NodeNetworkStatus? status)
         {
