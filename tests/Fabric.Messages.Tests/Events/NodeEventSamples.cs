@@ -97,6 +97,12 @@ internal static class NodeEventSamples
         {
             NodeAddresses = [IpAddress.Parse("203.0.113.10")], SetsTunnelSource = true,
         },
+        ["bridge-configured-1.checksums"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 2, new InterfaceName("fabric-gw0"),
+            MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan,
+            8472, new Vni(1), 1450, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")])
+        {
+            HasTunnelChecksums = true,
+        },
         ["ofport-taken-1"] = new BridgeEvent.OfPortTaken(s_attachment, new OfPort(64), EndedRest: true),
         ["ofport-freed-1"] = new BridgeEvent.OfPortFreed(s_attachment, new OfPort(64), s_at),
         ["tunnel-opened-1"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
@@ -108,6 +114,8 @@ internal static class NodeEventSamples
             [Cidr.Parse("10.244.4.0/24"), Cidr.Parse("2001:db8:4::/64")], new NetworkName("blue")),
         ["tunnel-opened-1.key"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "k-vswitch",
             [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.244.4.0/24")], null, 0),
+        ["tunnel-opened-1.macs"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "flannel",
+            [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.244.4.0/24")], Key: 1, VtepMacs: [MacAddress.Parse("02:00:00:00:00:14")]),
         ["tunnel-opened-1.routed"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
             [IpAddress.Parse("192.0.2.20")], [Cidr.Parse("10.9.0.64/26")], new NetworkName("blue"), RoutedVni: new Vni(4096)),
         ["tunnel-opened-1.addresses"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
