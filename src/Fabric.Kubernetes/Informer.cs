@@ -27,6 +27,9 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>The most objects that are in memory in full at a time.</summary>
     public const int PageSize = 500;
 
+    /// <summary>A healthy API server answers 429 for a moment, while it fills its cache of a new kind. Only more than so many in a row are a fault.</summary>
+    private const int ToleratedThrottles = 2;
+
     private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan AbsentPause = TimeSpan.FromMinutes(1);
@@ -35,6 +38,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     private string? _version;
     private string? _seen;
     private bool _isCacheBehind;
+    private int _throttles;
 
     /// <summary>
     /// Whether lists may come from the API server's cache. The first one may then be old, and the watch brings what it lacks. Other lists make etcd
@@ -103,7 +107,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 // report it and pause.
                 if (e.Fault == ApiFault.Expired && !isAtOnce)
                     continue;
-                Failed(e);
+                if (e.Fault != ApiFault.TooManyRequests || ++_throttles > ToleratedThrottles)
+                    Failed(e);
                 await PauseAsync(cancellationToken);
             }
         }
@@ -178,6 +183,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private void ClearFault()
     {
+        _throttles = 0;
         if (Fault is null)
             return;
         Fault = null;

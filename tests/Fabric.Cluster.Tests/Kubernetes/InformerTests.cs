@@ -55,6 +55,34 @@ public sealed class InformerTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(3, 2)]
+    public async Task Throttling_is_reported_only_when_it_lasts(int throttles, int expectedReports)
+    {
+        const string Status = """{"kind":"Status","code":429,"reason":"TooManyRequests","message":"storage is (re)initializing"}""";
+        using var server = new ScriptedServer(
+        [
+            Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}"""),
+            .. Enumerable.Repeat(Answer("429 Too Many Requests", Status), throttles),
+            Answer("200 OK", """{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersion":"6"}}}""" + "\n"),
+            null,
+        ]);
+        using var api = server.Open();
+        var reports = Channel.CreateUnbounded<string>();
+        // A jitter of -1 takes the pauses out.
+        var informer = new Informer<NodeObject, string>(
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, text => reports.Writer.TryWrite(text), () => -1);
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        var running = informer.RunAsync(stop.Token);
+
+        await informer.Changed.UntilAsync(() => informer.Objects.Count == 1, stop.Token);
+
+        Assert.Equal(expectedReports, reports.Reader.Count);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
     [Fact]
     public async Task What_may_be_old_comes_from_the_cache_until_that_is_behind_what_was_seen()
     {
