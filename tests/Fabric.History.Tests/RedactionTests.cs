@@ -1,4 +1,6 @@
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -46,6 +48,23 @@ public sealed class RedactionTests
         var payload = Encoding.UTF8.GetString(_redaction.Snapshot(snapshot).Payload.Span);
 
         Assert.Equal($$"""{"source":"{{stream.Replace("berlin", _redaction.Learn("node", "berlin"), StringComparison.Ordinal)}}"}""", payload);
+    }
+
+    [Theory]
+    [InlineData("members", "node")]
+    [InlineData("joined", "node")]
+    [InlineData("former", "uid")]
+    [InlineData("assigned", "nodeUid")]
+    [InlineData("holdings", "nodeUid")]
+    public void A_key_of_a_stored_cluster_state_gets_the_pseudonym_of_the_value_that_it_repeats(string map, string property)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(new JsonObject { [map] = new JsonObject { ["berlin.example"] = new JsonObject { [property] = "berlin.example" } } });
+
+        var redacted = _redaction.Snapshot(new Snapshot(new PersistenceId("followed", "membership"), 1, "state", default, json));
+
+        var (key, entry) = Assert.Single(JsonNode.Parse(redacted.Payload.Span)![map]!.AsObject());
+        Assert.DoesNotContain("berlin", key, StringComparison.Ordinal);
+        Assert.Equal(key, $"{entry![property]}");
     }
 
     [Theory]

@@ -80,7 +80,9 @@ public sealed partial class Redaction
     private string Key(string key, string owner) => owner switch
     {
         _ when IpAddress.TryParse(key, null, out _) => Address(key),
-        "barred" or "failed" => Node(key),
+        "barred" or "failed" or "members" or "joined" => Node(key),
+        // The cluster's states have nodes' uids there, and a port's state has streams.
+        "former" or "assigned" or "holdings" when !key.Contains('/') => Id(key),
         "ports" => Stream(new PersistenceId("port", key)).Key,
         "held" => Attachment(key),
         "pods" => PodKey(key),
