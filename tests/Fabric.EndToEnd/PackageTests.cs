@@ -49,7 +49,7 @@ public sealed class PackageTests(PackageLab lab) : IClassFixture<PackageLab>
     {
         machine.Install();
         Assert.Contains("fabric journal export ", Page("1/fabric-journal-export.1"), StringComparison.Ordinal);
-        Assert.Contains("--cluster-cidr <CIDR[,CIDR6]>", Page("8/fabric-node.8"), StringComparison.Ordinal);
+        Assert.Contains("--cluster-cidr <CIDR[,CIDR6]|auto>", Page("8/fabric-node.8"), StringComparison.Ordinal);
         Assert.Equal("events\n", Completed("fabric", "fabric ev"));
         Assert.Equal("export\n", Completed("fabric", "/usr/bin/fabric journal ex"));
         Assert.Equal("--cluster-cidr\n", Completed("fabric-node", "fabric-node --cluster-ci"));
