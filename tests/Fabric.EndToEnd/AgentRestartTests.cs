@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Fabric.Lab;
 using Fabric.Messages;
 
@@ -43,7 +42,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         LabWait.Until(() => before.Pings(remote.Address), "the other node's pod answers");
         var joins = Joins(node);
         node.Agent!.Kill();
-        using (var locker = LockStore(node.Options["cluster-store"]["sqlite:".Length..]))
+        using (new StoreLock(node))
         {
             await node.StartAsync();
             using var pod = await node.AddPodAsync();
@@ -51,8 +50,6 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
             Assert.True(pod.Pings(remote.Address), "the mesh is known from the journal");
             (await pod.DelAsync()).MustSucceed();
             Assert.Equal(joins, Joins(node));
-            locker.StandardInput.Close();
-            locker.WaitForExit();
         }
         await LabWait.UntilAsync(() => Task.FromResult(Joins(node) > joins), "it joins once the store can be written",
             TimeSpan.FromSeconds(40));
@@ -66,12 +63,8 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         var node = lab.First;
         try
         {
-            using (var locker = LockStore(node.Options["cluster-store"]["sqlite:".Length..]))
-            {
+            using (new StoreLock(node))
                 Assert.Equal(0, node.Agent!.Terminate());
-                locker.StandardInput.Close();
-                locker.WaitForExit();
-            }
             Assert.Contains("the cluster could not be told that this agent stops", node.Log, StringComparison.Ordinal);
         }
         finally
@@ -125,24 +118,6 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
     });
 
     private static int Joins(EndToEndNode node) => node.Log.Split("joined cluster").Length - 1;
-
-    internal static Process LockStore(string path)
-    {
-        var start = new ProcessStartInfo("/usr/bin/python3")
-        {
-            ArgumentList =
-            {
-                "-c", "import sqlite3,sys\nc=sqlite3.connect(sys.argv[1],isolation_level=None)\nc.execute('BEGIN EXCLUSIVE')\n"
-                    + "print('locked',flush=True)\nsys.stdin.read()",
-                path,
-            },
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        var locker = Process.Start(start)!;
-        Assert.Equal("locked", locker.StandardOutput.ReadLine());
-        return locker;
-    }
 
     private static void Damage(string path, string damage)
     {

@@ -153,7 +153,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         using var there = await lab.Second.AddPodAsync("orange");
         await WaitForTunnelsAsync(1);
         node.Agent!.Kill();
-        using (var locker = AgentRestartTests.LockStore(node.Options["cluster-store"]["sqlite:".Length..]))
+        using (new StoreLock(node))
         {
             await node.StartAsync();
             using var pod = await node.AddPodAsync("orange");
@@ -162,8 +162,6 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
             using var other = node.NewPod("brown");
             Assert.Contains("has not joined the cluster", (await other.Call("ADD").RunAsync()).MustFail(11).Message, StringComparison.Ordinal);
             (await pod.DelAsync()).MustSucceed();
-            locker.StandardInput.Close();
-            locker.WaitForExit();
         }
         foreach (var pod in (Pod[])[before, there])
             (await pod.DelAsync()).MustSucceed();

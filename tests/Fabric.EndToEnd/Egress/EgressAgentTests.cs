@@ -81,7 +81,9 @@ public abstract class EgressAgentTests(OutsideServerLab lab)
     {
         var frozen = lab.Nodes.First(node => Holds(node, Address4));
         var other = lab.Nodes.Single(node => node != frozen);
-        frozen.Agent!.Pause();
+        // An agent that stops inside a transaction would lock the other one out of the store.
+        using (new StoreLock(frozen))
+            frozen.Agent!.Pause();
         try
         {
             await LabWait.UntilAsync(() => Task.FromResult(Holds(other, Address4) && Holds(other, Address6)), "the other node has both addresses", Long);

@@ -56,7 +56,11 @@ public sealed class AgentProcess : IDisposable
     }
 
     /// <summary>SIGSTOP: it does nothing until <see cref="Resume"/>, and does not know of it afterwards.</summary>
-    public void Pause() => LabCommand.Run("kill", "-STOP", Pid.ToString(CultureInfo.InvariantCulture));
+    public void Pause()
+    {
+        LabCommand.Run("kill", "-STOP", Pid.ToString(CultureInfo.InvariantCulture));
+        LabWait.Until(() => LabCommand.Run("ps", "-L", "-o", "state=", "-p", $"{Pid}").All(state => state is 'T' or '\n'), "all threads have stopped");
+    }
 
     public void Resume() => LabCommand.Run("kill", "-CONT", Pid.ToString(CultureInfo.InvariantCulture));
 
