@@ -27,7 +27,7 @@ internal static class FirewallCheck
 
     /// <param name="chains">The output of <c>nft list chains</c>.</param>
     /// <param name="rulesOf">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only suspects are listed.</param>
-    internal static CheckResult Of(string chains, Func<string, string> rulesOf)
+    private static CheckResult Of(string chains, Func<string, string> rulesOf)
     {
         var table = "";
         foreach (var words in chains.Split('\n').Select(line => line.Split([' ', '\t', ';'], StringSplitOptions.RemoveEmptyEntries)))
