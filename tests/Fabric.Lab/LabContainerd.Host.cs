@@ -18,7 +18,7 @@ public sealed partial class LabContainerd
     }
 
     /// <summary>What to put before a command that shall run on its host, in the node's network.</summary>
-    internal IReadOnlyList<string> Enter =>
+    public IReadOnlyList<string> Enter =>
         ["nsenter", $"--net={_network.NetnsPath}", $"--mount=/proc/{_process!.Id.ToString(CultureInfo.InvariantCulture)}/ns/mnt", "--"];
 
     /// <summary>The cgroup above those of all its sandboxes, for a kubelet that shall put them there.</summary>

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 
@@ -15,14 +14,14 @@ public sealed class FlannelLab : KubernetesLab
         HasIpv6Underlay = true;
     }
 
-    protected override IEnumerable<string> PodCidrsOf(EndToEndNode node) => FlannelMachine.PodCidrsOf(node.Lab);
+    protected override IEnumerable<string> PodCidrsOf(EndToEndNode node) => FlannelMachine.Describe(node.Lab).PodCidrs.Select(cidr => $"{cidr}");
 
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
         node.Options["underlay-address"] = $"{node.Lab.Address},{node.Lab.AddressV6}";
-        Task.Run(() => Api.PatchAsync(NodeObject.Resource, null, node.Lab.Name, new ApiPatch.Merge(FlannelMachine.AnnotationsOf(node.Lab)), null, default))
-            .GetAwaiter().GetResult();
+        var annotations = new ApiPatch.Merge(FlannelMachine.Describe(node.Lab).Annotations);
+        Task.Run(() => Api.PatchAsync(NodeObject.Resource, null, node.Lab.Name, annotations, null, default)).GetAwaiter().GetResult();
     }
 }
 
@@ -76,42 +75,6 @@ public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
             await LabWait.UntilAsync(() => Task.FromResult(pod.PingsWhole(theirs, Mtu)), $"{theirs} answers a full-size packet", Long);
             Assert.True(LabNode.Pings(machine.Pod, IPAddress.Parse(own)));
             machine.Pod.Run("ping", "-c", "1", "-w", "20", "-s", "4000", own);
-        }
-    }
-
-    /// <summary>Both ends of one TCP connection.</summary>
-    private sealed class OpenConnection(Socket client, Socket server) : IDisposable
-    {
-        public static async Task<OpenConnection> OpenAsync(LabNamespace from, LabNamespace to, string address, int port)
-        {
-            var target = new IPEndPoint(IPAddress.Parse(address), port);
-            using var listener = SocketIn(to);
-            listener.Bind(target);
-            listener.Listen();
-            var client = SocketIn(from);
-            await client.ConnectAsync(target).WaitAsync(Long);
-            return new OpenConnection(client, await listener.AcceptAsync().WaitAsync(Long));
-
-            Socket SocketIn(LabNamespace network)
-            {
-                using var entered = Linux.NetworkNamespace.Open(network.NetnsPath);
-                return entered.Run(() => new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
-            }
-        }
-
-        public async Task MustWorkAsync()
-        {
-            foreach (var (sender, receiver) in ((Socket, Socket)[])[(client, server), (server, client)])
-            {
-                await sender.SendAsync(new byte[1]);
-                Assert.Equal(1, await receiver.ReceiveAsync(new byte[1]).WaitAsync(Long));
-            }
-        }
-
-        public void Dispose()
-        {
-            client.Dispose();
-            server.Dispose();
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
 using Fabric.Lab;
 
@@ -39,17 +40,28 @@ public sealed partial class Manual
         Heading().Split(File.ReadAllText(Path.Combine(LabCheckout.Root, "docs", page))), s => s.StartsWith($"{heading}\n", StringComparison.Ordinal));
 
     /// <summary>Saves a section's files and runs its commands. A command must succeed, or else come to print the output that the page shows.</summary>
+    /// <param name="node">The node that the page calls node-a. Commands with the prompt <c>#</c> run on it.</param>
+    /// <param name="afterCommand">Lets a test do what a missing part of the cluster would.</param>
     /// <returns>What they printed.</returns>
-    public string Run(string page, string heading)
+    public string Run(string page, string heading, (string Name, LabKubelet Kubelet)? node = null, Action<string>? afterCommand = null)
     {
         var section = Section(page, heading);
         foreach (Match file in NamedFile().Matches(section))
             File.WriteAllText(Path.Combine(_folder, file.Groups["name"].Value), file.Groups["content"].Value);
+        if (node is var (name, kubelet))
+        {
+            section = NodeCommand().Replace(
+                section.Replace("node-a", name, StringComparison.Ordinal), $"$$ {string.Join(' ', kubelet.Runtime.Enter)} sh -ec '${{command}}'");
+        }
         var commands = Command().Matches(section.Replace("--node node-a", "--node node1", StringComparison.Ordinal));
         Assert.NotEmpty(commands);
-        return string.Concat(commands.Select(c => c.Groups["output"].Value.Length == 0
-            ? Shell(c.Groups["command"].Value)
-            : AwaitOutput(c.Groups["command"].Value, c.Groups["output"].Value)));
+        var printed = new StringBuilder();
+        foreach (var (command, output) in commands.Select(c => (c.Groups["command"].Value, c.Groups["output"].Value)))
+        {
+            printed.Append(output.Length == 0 ? Shell(command) : AwaitOutput(command, output));
+            afterCommand?.Invoke(command);
+        }
+        return printed.ToString();
     }
 
     public string Shell(string command) =>
@@ -87,6 +99,9 @@ public sealed partial class Manual
     /// <summary>Indented lines continue a command.</summary>
     [GeneratedRegex(@"^\$ (?<command>.*(?:\n +.*)*)\n(?<output>(?:(?!\$ |```).*\n)*)", RegexOptions.Multiline)]
     private static partial Regex Command();
+
+    [GeneratedRegex("^# (?<command>.*)$", RegexOptions.Multiline)]
+    private static partial Regex NodeCommand();
 
     /// <summary>Times, ages, node names, ClusterIPs and node ports.</summary>
     [GeneratedRegex(@"\d\d:\d\d:\d\d\.\d+|\b(\d+[ms])+$|\bnode(-[a-z]|\d+)\b|\b10\.(9[6-9]|1[01]\d)\.\d+\.\d+|(?<=:)3\d{4}(?=/)")]
