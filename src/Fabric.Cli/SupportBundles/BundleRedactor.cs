@@ -13,6 +13,9 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         ["Node"] = "node", ["Namespace"] = "ns", ["Service"] = "service", ["EndpointSlice"] = "endpointslice", ["Pod"] = "pod",
     };
 
+    /// <summary>Fields with free text, or with a name as part of a longer one, which no pseudonym would match.</summary>
+    private static readonly string[] s_dropped = ["annotations", "images", "generateName", "providerID"];
+
     private static readonly JsonSerializerOptions s_indented = new() { WriteIndented = true };
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -22,6 +25,9 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
             await RedactJournalAsync(journal, cancellationToken);
         string[] files =
             [.. Directory.GetFiles(bundle.Root, "*", SearchOption.AllDirectories).Where(file => Path.GetFileName(file) != SupportBundle.JournalFile)];
+        // Host names first, so that a node that is named like its host gets the node's pseudonym.
+        foreach (var file in files.Where(file => Path.GetDirectoryName(file) == bundle.ClusterFolder))
+            LearnHostNames(ReadJson(file));
         foreach (var file in files)
             Learn(file);
         foreach (var folder in bundle.NodeFolders)
@@ -72,11 +78,25 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
     }
 
-    /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact. Annotations are free text, and are dropped.</summary>
+    /// <summary>The DNS names of Nodes, load balancers and ExternalName Services often contain the object's name and the company's domain.</summary>
+    private void LearnHostNames(JsonNode? node)
+    {
+        foreach (var item in node as JsonArray ?? [])
+            LearnHostNames(item);
+        foreach (var (key, value) in node as JsonObject ?? [])
+        {
+            if (value?.GetValueKind() != JsonValueKind.String)
+                LearnHostNames(value);
+            else if (key is "hostname" or "externalName" or "kubernetes.io/hostname"
+                || key == "address" && $"{node!["type"]}" is "Hostname" or "InternalDNS" or "ExternalDNS")
+                redaction.Learn("host", $"{value}");
+        }
+    }
+
+    /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact.</summary>
     private JsonNode? Redact(JsonNode? node) => node switch
     {
-        JsonObject members =>
-            new JsonObject(members.Where(m => m.Key is not ("annotations" or "images")).Select(m => KeyValuePair.Create(m.Key, Redact(m.Value)))),
+        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key)).Select(m => KeyValuePair.Create(m.Key, Redact(m.Value)))),
         JsonArray items => new JsonArray([.. items.Select(Redact)]),
         JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
         _ => node?.DeepClone(),

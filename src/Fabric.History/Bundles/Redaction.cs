@@ -23,7 +23,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         new(new Pseudonyms(secret is null ? RandomNumberGenerator.GetBytes(32) : SHA256.HashData(Encoding.UTF8.GetBytes(secret))));
 
     /// <summary>Makes <see cref="Redact"/> replace a name that no journal has.</summary>
-    /// <param name="kind">As in the pseudonym: <c>pod</c>, <c>ns</c>, <c>node</c>, <c>service</c> or <c>endpointslice</c>.</param>
+    /// <param name="kind">As in the pseudonym: <c>pod</c>, <c>ns</c>, <c>node</c>, <c>host</c>, <c>service</c> or <c>endpointslice</c>.</param>
     /// <returns>The pseudonym.</returns>
     public string Learn(string kind, string name) => Known(kind, name);
 

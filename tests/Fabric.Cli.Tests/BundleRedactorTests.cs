@@ -1,0 +1,35 @@
+using System.Text.Json.Nodes;
+using Fabric.History;
+
+namespace Fabric.Cli.Tests;
+
+/// <summary>The fields that clouds and kube-controller-manager add. The end-to-end tests' clusters don't have them.</summary>
+public sealed class BundleRedactorTests
+{
+    [Fact]
+    public async Task Names_that_contain_a_nodes_or_Services_name_are_redacted_too()
+    {
+        using var bundle = new SupportBundle();
+        var (objects, log) = (Path.Combine(bundle.ClusterFolder, "objects.json"), Path.Combine(bundle.ClusterFolder, "agent.log"));
+        await File.WriteAllTextAsync(objects, """
+            {"items": [
+              {"kind": "Node", "metadata": {"name": "vault", "labels": {"kubernetes.io/hostname": "vault-7"}},
+               "spec": {"providerID": "vsphere://vault-7a"},
+               "status": {"addresses": [{"type": "Hostname", "address": "vault"}, {"type": "InternalDNS", "address": "vault.acme.example"}]}},
+              {"kind": "Service", "metadata": {"name": "payments"}, "spec": {"externalName": "payments.acme.example."},
+               "status": {"loadBalancer": {"ingress": [{"hostname": "lb-payments.acme.example"}]}}},
+              {"kind": "EndpointSlice", "metadata": {"name": "payments-x7k2p", "generateName": "payments-"},
+               "endpoints": [{"hostname": "payments-0", "nodeName": "vault"}]}
+            ]}
+            """);
+        await File.WriteAllTextAsync(log, "vault can't reach vault.acme.example.\n");
+
+        await new BundleRedactor(bundle, Redaction.WithKey("key")).RunAsync(CancellationToken.None);
+
+        var (json, text) = (await File.ReadAllTextAsync(objects), await File.ReadAllTextAsync(log));
+        Assert.DoesNotMatch("vault|payments|acme", json + text);
+        var node = JsonNode.Parse(json)!["items"]![0]!;
+        Assert.Equal($"{node["metadata"]!["name"]} can't reach {node["status"]!["addresses"]![1]!["address"]}.\n", text);
+        Assert.StartsWith("node-", text, StringComparison.Ordinal);
+    }
+}
