@@ -15,7 +15,7 @@ options:
   service-cidr: auto
   journal-retention: 7d
   journal-size: 512MiB
-  metrics-address: 0.0.0.0:9441
+  metrics-address: ":9441"
 
 # The API server's own address. It is required with options.services=all, because no proxy serves its ClusterIP on a new node.
 apiServer:

@@ -39,7 +39,7 @@
 {{- $address := get .Values.options "health-address" | default "127.0.0.1:9440" }}
 {{- $port := regexFind "[0-9]+$" $address }}
 {{- $host := trimSuffix (printf ":%s" $port) $address | trimAll "[]" }}
-{{- printf "host: %q, port: %s" (has $host (list "0.0.0.0" "::") | ternary "127.0.0.1" $host) $port }}
+{{- printf "host: %q, port: %s" (has $host (list "" "0.0.0.0" "::") | ternary "127.0.0.1" $host) $port }}
 {{- end }}
 
 {{/* A CEL expression: the maps at .path in the old and the new object are equal, except for the keys k for which .except holds. */}}

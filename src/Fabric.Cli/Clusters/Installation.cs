@@ -13,7 +13,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     /// <summary>The chart's defaults, as far as checks depend on them.</summary>
     private static readonly Installation s_chart =
         new(null, [], ClusterCidrDetector.Options.ToImmutableSortedDictionary(name => name, _ => ClusterCidrDetector.Auto)
-        .Add("cluster-store", "kubernetes:").Add("kubernetes", "in-cluster").Add("metrics-address", "0.0.0.0:9441"));
+        .Add("cluster-store", "kubernetes:").Add("kubernetes", "in-cluster").Add("metrics-address", ":9441"));
 
     public bool IsInstalled { get; private init; }
 

@@ -56,7 +56,7 @@ public static class NodeOptionSpecs
         new("install-cni-from", "PATH", "The fabric-cni binary to install.", null, "beside fabric-node"),
         new("install-compatibility-names", "on|off",
             "Install fabric-cni under the names ovs, ovs-mirror-producer, ovs-mirror-consumer, linen, ovn4nfvk8s-cni and k-vswitch-cni too.", "off"),
-        new("metrics-address", "HOST:PORT|off", "The address that serves Prometheus metrics over HTTP.", "off"),
+        new("metrics-address", "HOST:PORT|off", "The address that serves Prometheus metrics over HTTP. :PORT means all IPv4 and IPv6 addresses.", "off"),
         new("health-address", "HOST:PORT|off", "The address that serves /healthz, /readyz and /startupz over HTTP.", "127.0.0.1:9440"),
         new("service-health-address", "ADDR:PORT|off",
             "With --services all, the address for load balancers' health checks, including those of health check node ports.", null,

@@ -71,10 +71,10 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             CniSocket = SocketPath("cni-socket"),
             AdminSocket = SocketPath("admin-socket"),
             Installation = Installation(),
-            MetricsAddress = EndPoint("metrics-address"),
-            HealthAddress = EndPoint("health-address"),
+            MetricsAddress = ListenAddress("metrics-address"),
+            HealthAddress = ListenAddress("health-address"),
             ServiceHealthAddress = raw.Text("service-health-address") is null
-                ? new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, NodeOptions.ServiceHealthPort) : EndPoint("service-health-address"),
+                ? AllAddresses(NodeOptions.ServiceHealthPort) : ListenAddress("service-health-address"),
             UsesRemoting = raw.Text("remoting-address") != "off",
             RemotingAddress = raw.Text("remoting-address") is null ? null : EndPoint("remoting-address"),
             ClusterSeats = Number("cluster-seats", 1, 1000),
@@ -335,6 +335,14 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("ovs-db")}: '{text}' must be unix: and an absolute path");
         return text;
     }
+
+    /// <summary>Kestrel also accepts IPv4 on IPv6's wildcard address. A kernel without IPv6 can't open that.</summary>
+    private static IPEndPoint AllAddresses(int port) => new(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port);
+
+    /// <summary>As in Kubernetes' own components, <c>:PORT</c> means all addresses of both families.</summary>
+    private IPEndPoint? ListenAddress(string name) =>
+        raw.Text(name) is [':', .. var digits] && ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
+            ? AllAddresses(port) : EndPoint(name);
 
     private IPEndPoint? EndPoint(string name)
     {

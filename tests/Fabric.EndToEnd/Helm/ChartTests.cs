@@ -32,6 +32,7 @@ public sealed class ChartTests
     [InlineData("bfd: on", "bfd", "on")]
     [InlineData("bfd: true", "bfd", "on")]
     [InlineData("network-policy: off", "network-policy", "off")]
+    [InlineData("overlay: gre", "metrics-address", ":9441")]
     [InlineData("metrics-address: off", "metrics-address", "off")]
     [InlineData("metrics-address: null", "metrics-address", null)]
     [InlineData("vni: 16000000", "vni", "16000000")]

@@ -52,16 +52,18 @@ internal sealed class LabPrometheus : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <returns>The node's address on the new link.</returns>
+    /// <returns>The node's address on the new link. Every other node is scraped over IPv6.</returns>
     private string Connect(EndToEndNode node)
     {
-        var (link, subnet) = ($"fabt-prom{node.Lab.Index}", $"10.91.{node.Lab.Index}");
+        var index = node.Lab.Index;
+        var link = $"fabt-prom{index}";
         _namespace.Ip("link", "add", link, "type", "veth", "peer", "name", link, "netns", node.Namespace.Name);
         foreach (var (end, host) in new[] { (_namespace, 1), (node.Namespace, 2) })
         {
-            end.Ip("address", "add", $"{subnet}.{host}/30", "dev", link);
+            end.Ip("address", "add", $"10.91.{index}.{host}/30", "dev", link);
+            end.Ip("address", "add", $"fd00:91:{index}::{host}/64", "dev", link, "nodad");
             end.Ip("link", "set", link, "up");
         }
-        return $"{subnet}.2";
+        return index % 2 == 0 ? $"[fd00:91:{index}::2]" : $"10.91.{index}.2";
     }
 }

@@ -9,7 +9,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Two nodes that are quickly exhausted: they have the only two pod CIDRs, with 12 addresses each, and small disks.</summary>
 public sealed class MonitoringLab() : KubernetesLab(2, isStore: false, ("cluster-cidr", "10.244.0.0/27"), ("node-prefix-length", "28"), ("bfd", "on"),
-    ("metrics-address", $"0.0.0.0:{LabPrometheus.MetricsPort}"))
+    ("metrics-address", $":{LabPrometheus.MetricsPort}"))
 {
     internal List<SmallDisk> Disks { get; } = [];
 

@@ -93,6 +93,8 @@ public sealed class NodeOptionsTests
     [InlineData("datapath-type", "dpdk", "--datapath-type: 'dpdk' is not one of system, netdev")]
     [InlineData("cni-socket", "cni.sock", "--cni-socket: 'cni.sock' must be an absolute path")]
     [InlineData("metrics-address", "9090", "--metrics-address: '9090' is not ADDRESS:PORT or off")]
+    [InlineData("metrics-address", ":0", "--metrics-address: ':0' is not ADDRESS:PORT or off")]
+    [InlineData("remoting-address", ":9442", "--remoting-address: ':9442' is not ADDRESS:PORT or off")]
     [InlineData("health-address", "127.0.0.1:0", "--health-address: '127.0.0.1:0' is not ADDRESS:PORT or off")]
     [InlineData("lease-duration", "10", "--lease-duration: '10' is not a time from 1s to 600s, like 500ms, 10s or 5m")]
     [InlineData("lease-duration", "500ms", "--lease-duration: '500ms' is not a time from 1s to 600s")]
