@@ -60,6 +60,7 @@ internal sealed class LabPrometheus : IDisposable
         _namespace.Ip("link", "add", link, "type", "veth", "peer", "name", link, "netns", node.Namespace.Name);
         foreach (var (end, host) in new[] { (_namespace, 1), (node.Namespace, 2) })
         {
+            end.Run("sysctl", "-qw", $"net.ipv6.conf.{link}.disable_ipv6=0");
             end.Ip("address", "add", $"10.91.{index}.{host}/30", "dev", link);
             end.Ip("address", "add", $"fd00:91:{index}::{host}/64", "dev", link, "nodad");
             end.Ip("link", "set", link, "up");
