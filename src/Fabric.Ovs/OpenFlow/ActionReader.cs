@@ -115,6 +115,9 @@ internal static class ActionReader
                 return NoteAction.Create(r.Take(r.Remaining));
             case NiciraAction.OutputReg:
                 return ReadSubfield(r.U16(), r.U32()) is { } source ? new OutputFieldAction(source) : null;
+            case NiciraAction.CheckPacketLarger:
+                var (frameBytes, bit) = (r.U16(), r.U16());
+                return OxmRegistry.Find(r.U32()) is { } target ? new CheckPacketLargerAction(frameBytes, new Subfield(target, bit, 1)) : null;
             case NiciraAction.Learn:
                 return LearnAction.Read(ref r);
             case NiciraAction.Conjunction:

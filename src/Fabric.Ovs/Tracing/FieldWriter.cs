@@ -16,6 +16,8 @@ internal static class FieldWriter
         PushVlanAction => packet[OxmField.VlanVid] == 0 ? packet.With(OxmField.VlanVid, 0x1000) : null,
         PopVlanAction => packet.With(OxmField.VlanTci, 0),
         CtClearAction => ConnectionTracker.Forget(packet),
+        // A Packet has no length, and counts as a small one.
+        CheckPacketLargerAction check => packet.With(check.Target, 0),
         NoteAction or LearnAction => packet,
         // A single packet never exceeds a rate.
         MeterAction => packet,

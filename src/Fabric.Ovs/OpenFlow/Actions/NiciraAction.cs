@@ -14,4 +14,5 @@ internal enum NiciraAction : ushort
     Nat = 36,
     CtClear = 43,
     ResubmitTableCt = 44,
+    CheckPacketLarger = 49,
 }

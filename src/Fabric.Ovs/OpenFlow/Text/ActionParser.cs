@@ -3,6 +3,8 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>Reads actions as ovs-ofctl prints them, and the older ways to write the same.</summary>
 internal static class ActionParser
 {
+    private const string CheckPacketLarger = "check_pkt_larger(";
+
     /// <summary>Reads the text behind "actions="; <paramref name="match"/> says what a name such as mod_tp_dst means.</summary>
     internal static ActionList Read(string text, Match match)
     {
@@ -16,6 +18,7 @@ internal static class ActionParser
     private static FlowAction ReadOne(string term, Match match)
     {
         if (OfPort.TryRead(term, out var port)) return FlowAction.Output(port);
+        if (term.StartsWith(CheckPacketLarger, StringComparison.Ordinal)) return ReadCheckPacketLarger(term);
         var (name, argument) = FlowTerms.Parts(term);
         return name switch
         {
@@ -79,6 +82,10 @@ internal static class ActionParser
         var (source, target) = Arrow(term, argument);
         return FlowAction.Move(FieldNames.ReadSubfield(source), FieldNames.ReadSubfield(target));
     }
+
+    private static CheckPacketLargerAction ReadCheckPacketLarger(string term) => term[CheckPacketLarger.Length..].Split(")->") is [var length, var target]
+        ? new CheckPacketLargerAction((ushort)NumberText.Read(length, ushort.MaxValue, term), FieldNames.ReadSubfield(target))
+        : throw new FormatException($"'{term}' is not check_pkt_larger(BYTES)->FIELD[BIT]");
 
     private static ResubmitAction ReadResubmit(string term, string? argument)
     {
