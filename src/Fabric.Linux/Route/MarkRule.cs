@@ -4,4 +4,11 @@ namespace Fabric.Linux.Route;
 
 /// <summary>A routing rule that looks up packets with exactly one mark in a table, as <c>ip rule add fwmark MARK lookup TABLE</c> does.</summary>
 /// <param name="Priority">Rules with lower numbers come first; that of the main table has 32766.</param>
-public sealed record MarkRule(AddressFamily Family, uint Priority, uint Mark, uint Table);
+public sealed record MarkRule(AddressFamily Family, uint Priority, uint Mark, uint Table)
+{
+    /// <summary>Whether it looks up all other packets instead, as <c>ip rule add not fwmark MARK</c> does.</summary>
+    public bool IsInverted { get; init; }
+
+    /// <summary>Who made it (RTPROT_*); 0: unspecified.</summary>
+    public byte Protocol { get; init; }
+}

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Fabric.Linux.Interop;
 using Fabric.Linux.Netlink;
 
@@ -9,15 +10,18 @@ internal static class RuleMessage
 {
     public const ushort New = 32, Delete = 33, Get = 34;
 
-    private const ushort Priority = 6, Mark = 10, Table = 15;
+    private const ushort Priority = 6, Mark = 10, Table = 15, Protocol = 21;
     private const byte ToTable = 1;
+    private const uint InvertFlag = 2;
 
     public static void Write(NetlinkWriter writer, byte family, MarkRule rule)
     {
-        writer.Put(new RouteMessage.Header { Family = family, Type = ToTable });
+        writer.Put(new RouteMessage.Header { Family = family, Type = ToTable, Flags = rule.IsInverted ? InvertFlag : 0 });
         writer.U32(Priority, rule.Priority);
         writer.U32(Mark, rule.Mark);
         writer.U32(Table, rule.Table);
+        if (rule.Protocol != 0)
+            writer.U8(Protocol, rule.Protocol);
     }
 
     public static void WriteList(NetlinkWriter writer, byte family) => writer.Put(new RouteMessage.Header { Family = family });
@@ -28,6 +32,7 @@ internal static class RuleMessage
         if (body.Length < RouteMessage.HeaderLength || body[0] is not (Libc.AfInet or Libc.AfInet6))
             return null;
         uint priority = 0, mark = 0, table = 0;
+        byte protocol = 0;
         var attributes = NetlinkAttributes.After(body, RouteMessage.HeaderLength);
         while (attributes.Next())
         {
@@ -36,8 +41,12 @@ internal static class RuleMessage
                 case Priority: priority = attributes.U32(); break;
                 case Mark: mark = attributes.U32(); break;
                 case Table: table = attributes.U32(); break;
+                case Protocol when attributes.Value is [var value]: protocol = value; break;
             }
         }
-        return mark == 0 ? null : new MarkRule(body[0] == Libc.AfInet ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, priority, mark, table);
+        return mark == 0 ? null : new MarkRule(body[0] == Libc.AfInet ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, priority, mark, table)
+        {
+            IsInverted = (MemoryMarshal.Read<RouteMessage.Header>(body).Flags & InvertFlag) != 0, Protocol = protocol,
+        };
     }
 }
