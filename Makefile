@@ -48,7 +48,7 @@ install-deps: ## Install the missing Debian packages (as root) and check the .NE
 
 .PHONY: node-deps
 node-deps:
-	@scripts/install-dependencies.sh build nodes $(if $(K8S),containerd) $(if $(filter etcd,$(STORE)),etcd)
+	@scripts/install-dependencies.sh build nodes $(if $(K8S),containerd bgp) $(if $(filter etcd,$(STORE)),etcd)
 
 .PHONY: build
 build: ## Build out/fabric-cni (static), out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: the same in out/arm64)
@@ -151,10 +151,11 @@ manifests: ## Render the manifests in k8s/ from the Helm chart (installs Helm an
 	@scripts/manifests.sh
 
 .PHONY: image
-image: build ## Build out/fabric-image.tar and out/fabric-ovs-image.tar, OCI images (IMAGE=, OVS_IMAGE= name them), and their SBOMs
+image: build ## Build the OCI images out/fabric{,-ovs,-frr}-image.tar (IMAGE=, OVS_IMAGE=, FRR_IMAGE= name them), and their SBOMs
 	@$(if $(filter amd64,$(ARCH)),scripts/install-dependencies.sh image)
 	@scripts/image.sh $(ARCH)
 	@scripts/ovs-image.sh $(ARCH)
+	@scripts/frr-image.sh $(ARCH)
 
 .PHONY: package
 package: build ## Build out/fabric-node_*.deb, a Debian package with agent, CNI plugin, command and the .NET runtime

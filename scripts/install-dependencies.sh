@@ -2,7 +2,7 @@
 # Installs the Debian packages that building, testing and the demo need, and checks the .NET SDK.
 #
 #   scripts/install-dependencies.sh              installs what is missing of all that make test uses; needs root only if something is
-#   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, tests, browser, lint (the table below)
+#   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, bgp, tests, browser, lint (the table below)
 #   scripts/install-dependencies.sh image        installs what goes into the images
 #   scripts/install-dependencies.sh arm64        installs what building for arm64 needs
 #   scripts/install-dependencies.sh emulator     installs what running the programs for arm64 needs
@@ -36,6 +36,8 @@ etcd        netcat-openbsd               nc
 containerd  containerd                   containerd
 containerd  runc                         runc
 containerd  busybox-static               /bin/busybox
+bgp         frr                          /usr/lib/frr/bgpd
+bgp         bird2                        bird
 tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
@@ -47,6 +49,7 @@ lint        shellcheck                   shellcheck
 browser     chromium                     chromium
 browser     fonts-dejavu-core            /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
 image       openvswitch-switch           ovs-vswitchd
+image       frr                          /usr/lib/frr/bgpd
 image       nftables                     nft
 image       libnftables1                 libnftables.so.1
 image       iproute2                     ip
@@ -61,7 +64,7 @@ emulator    qemu-user-static             /usr/bin/qemu-aarch64-static
 print_only=0
 if [ "${1:-}" = --missing ]; then print_only=1; shift; fi
 groups=("$@")
-if [ $# = 0 ]; then groups=(build nodes etcd containerd tests browser lint); fi
+if [ $# = 0 ]; then groups=(build nodes etcd containerd bgp tests browser lint); fi
 for group in "${groups[@]}"; do
   if ! grep -q "^$group " <<<"$needs"; then
     echo "install-dependencies.sh: there is no group $group, but $(awk 'NF { print $1 }' <<<"$needs" | uniq | paste -sd' ')" >&2
@@ -114,7 +117,7 @@ guarding=0
 # already says so for all of ours stays as it is.
 guard_services() {
   if [ -e "$policy" ] && ! grep -qsF "$mark" "$policy"; then
-    if denied openvswitch-switch && denied etcd && denied containerd; then return; fi
+    if denied openvswitch-switch && denied etcd && denied containerd && denied frr && denied bird; then return; fi
     mv "$policy" "$saved"
   fi
   guarding=1

@@ -1,4 +1,4 @@
-# Sourced by scripts/image.sh and scripts/ovs-image.sh: OCI images (image-spec 1.1) of a folder, without Docker or a daemon, and what they
+# Sourced by the scripts that build images: OCI images (image-spec 1.1) of a folder, without Docker or a daemon, and what they
 # are made of (SPDX 2.3). The same files give the same digest.
 
 version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)

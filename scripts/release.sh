@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # release.sh REGISTRY: builds the files of a release in out/release, with SHA256SUMS. It publishes nothing.
 #
-# The chart and the manifests name the images REGISTRY/fabric and REGISTRY/fabric-ovs, with the version as their tag.
+# The chart and the manifests name the images REGISTRY/fabric, fabric-ovs and fabric-frr, with the version as their tag.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -25,10 +25,11 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 for architecture in amd64 arm64; do
-  make --no-print-directory image package ARCH="$architecture" IMAGE="$registry/fabric:$version" OVS_IMAGE="$registry/fabric-ovs:$version"
+  make --no-print-directory image package ARCH="$architecture" IMAGE="$registry/fabric:$version" \
+    OVS_IMAGE="$registry/fabric-ovs:$version" FRR_IMAGE="$registry/fabric-frr:$version"
   built=out
   [ "$architecture" = amd64 ] || built=out/$architecture
-  for image in fabric fabric-ovs; do
+  for image in fabric fabric-ovs fabric-frr; do
     # Moved, because tests take the images in out/ for those with the default names.
     mv "$built/$image-image.tar" "$release/$image-image-$version-$architecture.tar"
     cp "$built/$image-image.spdx.json" "$release/$image-image-$version-$architecture.spdx.json"
@@ -39,13 +40,13 @@ for architecture in amd64 arm64; do
   dpkg-deb --extract "$package" "$work/$architecture"
   folder=fabric-$version-linux-$architecture
   mv "$work/$architecture/usr/lib/fabric" "$work/$folder"
-  rm "$work/$folder"/fabric-{node,cni}
+  rm "$work/$folder"/fabric-{node,cni,frr}
   ln -s fabric "$work/$folder/kubectl-fabric"
   tar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -C "$work" -cf - "$folder" | gzip -n >"$release/$folder.tar.gz"
 done
 
 cp -r charts/fabric "$work/"
-sed -i -E "s|^( +repository: )(fabric(-ovs)?)$|\1$registry/\2|; s|^( +tag: )dev$|\1\"$version\"|" "$work/fabric/values.yaml"
+sed -i -E "s|^( +repository: )(fabric(-[a-z]+)?)$|\1$registry/\2|; s|^( +tag: )dev$|\1\"$version\"|" "$work/fabric/values.yaml"
 "$helm" package "$work/fabric" --version "$version" --app-version "$version" --destination "$release" >/dev/null
 for manifest in k8s/*.yaml; do
   sed -E "s|image: (fabric(-ovs)?):dev$|image: $registry/\1:$version|" "$manifest" >"$release/${manifest##*/}"

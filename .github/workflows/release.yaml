@@ -56,7 +56,7 @@ jobs:
       - name: Push and sign the images and the chart
         run: |
           version=${GITHUB_REF_NAME#v}
-          for image in fabric fabric-ovs; do
+          for image in fabric fabric-ovs fabric-frr; do
             name=$REGISTRY/$image:$version
             for architecture in amd64 arm64; do
               skopeo copy "oci-archive:$image-image-$version-$architecture.tar" "docker://$name-$architecture"
