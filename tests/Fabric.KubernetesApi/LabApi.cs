@@ -50,10 +50,12 @@ public sealed class LabApi : IDisposable
     /// <param name="definitions">The folder of the kinds' definitions.</param>
     /// <param name="isSecure">Whether the server that stands in speaks TLS, as the real one does: kubectl sends no token without it.</param>
     /// <param name="serviceCidrs">The real one takes no other ClusterIPs.</param>
-    public static LabApi Start(string alsoAt, string definitions, bool isSecure = false, string? serviceCidrs = null)
+    public static LabApi Start(string alsoAt, string definitions, bool isSecure = false, string? serviceCidrs = null) => LabKubernetes.Missing is null
+        ? new LabApi(LabKubernetes.Start(alsoAt, serviceCidrs), null, alsoAt, definitions) : StartStandIn(alsoAt, definitions, isSecure);
+
+    /// <summary>The server that stands in, also where the real one is installed. It takes thousands of objects in seconds.</summary>
+    public static LabApi StartStandIn(string alsoAt, string definitions, bool isSecure = false)
     {
-        if (LabKubernetes.Missing is null)
-            return new LabApi(LabKubernetes.Start(alsoAt, serviceCidrs), null, alsoAt, definitions);
         var state = ApiState.Start(TimeProvider.System, () => Guid.NewGuid().ToString());
         var server = Wait(ApiServer.StartAsync(
             state, new ApiServerOptions(IsSecure: isSecure, NeedsCredentials: true, AlsoAt: IPAddress.Parse(alsoAt)), TimeProvider.System));

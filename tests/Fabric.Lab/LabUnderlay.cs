@@ -14,11 +14,13 @@ public sealed class LabUnderlay : IDisposable
 
     private readonly byte[] _network;
     private readonly bool _ipv6;
+    private readonly LabUnderlay _first;
     private int _nodes;
     private bool _hasOutside;
 
-    private LabUnderlay(LabNamespace network, byte[] prefix, bool ipv6, LabDatapath datapath)
+    private LabUnderlay(LabNamespace network, byte[] prefix, bool ipv6, LabDatapath datapath, LabUnderlay? first)
     {
+        _first = first ?? this;
         Datapath = datapath;
         Namespace = network;
         _network = prefix;
@@ -38,16 +40,24 @@ public sealed class LabUnderlay : IDisposable
     /// Makes the wire. Nodes get .1, .2, … of the /24 <paramref name="network"/>, and with <paramref name="ipv6"/>
     /// also fd00:90::1, ::2, ….
     /// </summary>
-    public static LabUnderlay Create(string network = "10.90.0.0", bool ipv6 = false, LabDatapath? datapath = null)
+    public static LabUnderlay Create(string network = "10.90.0.0", bool ipv6 = false, LabDatapath? datapath = null) =>
+        Create(IPAddress.Parse(network).GetAddressBytes(), ipv6, datapath ?? LabDatapath.Default, null);
+
+    /// <summary>A second wire for nodes of the same cluster, with the next /24 and fd00:90:0:1::/64. Nothing connects the two yet.</summary>
+    public LabUnderlay AddRack() => Create([_network[0], _network[1], (byte)(_network[2] + 1)], _ipv6, Datapath, this);
+
+    /// <summary>A node's port on its wire.</summary>
+    public static string PortOf(int index) => string.Create(CultureInfo.InvariantCulture, $"fabt-wire{index}");
+
+    private static LabUnderlay Create(byte[] network, bool ipv6, LabDatapath datapath, LabUnderlay? first)
     {
-        datapath ??= LabDatapath.Default;
         var made = LabNamespace.Create("wire");
         try
         {
             made.Ip("link", "add", Bridge, "type", "bridge");
             made.Ip("link", "set", Bridge, "up");
             datapath.PrepareSender(made, Bridge);
-            return new LabUnderlay(made, IPAddress.Parse(network).GetAddressBytes(), ipv6, datapath);
+            return new LabUnderlay(made, network, ipv6, datapath, first);
         }
         catch (LabException)
         {
@@ -84,14 +94,12 @@ public sealed class LabUnderlay : IDisposable
         Namespace.Dispose();
     }
 
-    internal int NextIndex() => Interlocked.Increment(ref _nodes);
+    internal int NextIndex() => Interlocked.Increment(ref _first._nodes);
 
     internal IPAddress AddressOf(int index) => new([_network[0], _network[1], _network[2], checked((byte)index)]);
 
     internal IPAddress? AddressV6Of(int index) =>
-        _ipv6 ? IPAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"fd00:90::{index:x}")) : null;
-
-    internal static string PortOf(int index) => string.Create(CultureInfo.InvariantCulture, $"fabt-wire{index}");
+        _ipv6 ? IPAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"fd00:90:0:{(_first == this ? 0 : 1)}::{index:x}")) : null;
 
     /// <summary>
     /// Makes a veth from the bridge into the node's namespace, where it is called <paramref name="nic"/>.
