@@ -248,6 +248,505 @@ metadata:
   annotations:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     helm.sh/resource-policy: keep
+  name: bgpadvertisements.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: BGPAdvertisement
+    listKind: BGPAdvertisementList
+    plural: bgpadvertisements
+    shortNames:
+    - fadv
+    singular: bgpadvertisement
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.advertise
+      name: Advertise
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: The routes that nodes advertise to their BGP peers.
+        properties:
+          spec:
+            description: The routes and their attributes. If several objects select
+              a route, it gets all their communities and the highest numbers.
+            properties:
+              addressPools:
+                description: Limits LoadBalancer IPs and egress IPs to those of these
+                  AddressPools. The default is any address.
+                items:
+                  maxLength: 253
+                  type: string
+                maxItems: 64
+                type: array
+              advertise:
+                description: The kinds of addresses to advertise.
+                items:
+                  enum:
+                  - PodCIDR
+                  - LoadBalancerIP
+                  - ExternalIP
+                  - ClusterIP
+                  - EgressIP
+                  type: string
+                maxItems: 5
+                minItems: 1
+                type: array
+              asPathPrepend:
+                description: How often the local AS number is repeated in the path,
+                  for eBGP peers.
+                format: int64
+                maximum: 10
+                minimum: 0
+                type: integer
+              communities:
+                description: Communities (A:B), large communities (A:B:C), or well-known
+                  names such as no-export.
+                items:
+                  maxLength: 32
+                  type: string
+                maxItems: 32
+                type: array
+              localPreference:
+                description: The local preference, for iBGP peers.
+                format: int64
+                maximum: 4294967295
+                minimum: 0
+                type: integer
+              nodeSelector:
+                description: Selects the nodes that advertise. The default is all
+                  nodes.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              peerSelector:
+                description: Selects the BGPPeers that get the routes. The default
+                  is all peers.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              serviceSelector:
+                description: Selects the Services whose addresses are advertised.
+                  The default is all Services.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+            required:
+            - advertise
+            type: object
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              conditions:
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              observedGeneration:
+                format: int64
+                type: integer
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+  name: bgppeers.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: BGPPeer
+    listKind: BGPPeerList
+    plural: bgppeers
+    shortNames:
+    - fpeer
+    singular: bgppeer
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.address
+      name: Address
+      type: string
+    - jsonPath: .spec.interface
+      name: Interface
+      priority: 1
+      type: string
+    - jsonPath: .spec.peerASN
+      name: Peer ASN
+      type: integer
+    - jsonPath: .spec.localASN
+      name: Local ASN
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A router with which nodes have a BGP session.
+        properties:
+          spec:
+            description: The router and the session's settings. Changing a setting
+              other than nodeSelector and receive restarts the sessions.
+            properties:
+              address:
+                description: The router's IPv4 or IPv6 address.
+                maxLength: 45
+                pattern: ^[0-9a-fA-F:.]+$
+                type: string
+              bfd:
+                description: Detects a dead node or router by BFD. An empty object
+                  turns it on.
+                properties:
+                  intervalMilliseconds:
+                    description: The time between BFD packets. The default is 200.
+                    format: int64
+                    maximum: 60000
+                    minimum: 10
+                    type: integer
+                  multiplier:
+                    description: How many packets must be missing. The default is
+                      3.
+                    format: int64
+                    maximum: 255
+                    minimum: 2
+                    type: integer
+                type: object
+              ebgpMultihop:
+                description: The TTL for a router that is not on a link of the node.
+                format: int64
+                maximum: 255
+                minimum: 2
+                type: integer
+              families:
+                description: The IP families of the routes. The default is that of
+                  the address, and both for an unnumbered session.
+                items:
+                  enum:
+                  - IPv4
+                  - IPv6
+                  type: string
+                maxItems: 2
+                type: array
+              gracefulRestart:
+                description: Asks the router to keep the node's routes while FRR restarts.
+                  An empty object turns it on.
+                properties:
+                  restartTimeSeconds:
+                    description: How long the router keeps them. A node uses the longest
+                      time of its peers. The default is 120.
+                    format: int64
+                    maximum: 4095
+                    minimum: 1
+                    type: integer
+                type: object
+              holdTimeSeconds:
+                description: The hold time. Keepalives are sent three times as often.
+                  The default is 90.
+                format: int64
+                maximum: 65535
+                minimum: 3
+                type: integer
+              interface:
+                description: The node's interface to the router, for an unnumbered
+                  session. The router must send IPv6 router advertisements there.
+                pattern: ^[A-Za-z][A-Za-z0-9_.-]{0,14}$
+                type: string
+              localASN:
+                description: The node's AS number. All peers of a node must have the
+                  same one.
+                format: int64
+                maximum: 4294967294
+                minimum: 1
+                type: integer
+              nodeSelector:
+                description: Selects the nodes that peer with the router. The default
+                  is all nodes.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              passwordSecret:
+                description: The Secret in fabric-system that has the TCP MD5 password.
+                  The chart's bgp.passwordSecrets must list it.
+                properties:
+                  key:
+                    description: The password's key. The default is password.
+                    maxLength: 253
+                    pattern: ^[-._a-zA-Z0-9]+$
+                    type: string
+                  name:
+                    description: The Secret's name.
+                    maxLength: 253
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+              peerASN:
+                description: The router's AS number. The default is any other than
+                  the local one.
+                format: int64
+                maximum: 4294967294
+                minimum: 1
+                type: integer
+              port:
+                description: The router's TCP port. The default is 179.
+                format: int64
+                maximum: 65535
+                minimum: 1
+                type: integer
+              receive:
+                description: The routes that nodes learn from the router. The default
+                  is none.
+                items:
+                  properties:
+                    maxLength:
+                      description: Also accepts the routes inside the prefix, up to
+                        this length.
+                      format: int64
+                      maximum: 128
+                      minimum: 0
+                      type: integer
+                    prefix:
+                      description: A CIDR.
+                      maxLength: 49
+                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                      type: string
+                  required:
+                  - prefix
+                  type: object
+                maxItems: 256
+                type: array
+            required:
+            - localASN
+            type: object
+            x-kubernetes-validations:
+            - message: give either address, or interface for an unnumbered session
+              rule: has(self.address) != has(self.interface)
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              conditions:
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              observedGeneration:
+                format: int64
+                type: integer
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
   name: egressaddresses.fabric.cni.dev
 spec:
   group: fabric.cni.dev
@@ -1584,6 +2083,21 @@ rules:
   - fabric.cni.dev
   resources:
   - egressaddresses/status
+  verbs:
+  - patch
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - bgppeers
+  - bgpadvertisements
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - bgppeers/status
+  - bgpadvertisements/status
   verbs:
   - patch
 - apiGroups:

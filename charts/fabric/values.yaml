@@ -53,6 +53,18 @@ ovs:
   vswitchdResources:
     requests: {cpu: 100m, memory: 128Mi}
 
+# With options.bgp=frr, FRR runs in a DaemonSet of its own (docs/guides/bgp.md).
+bgp:
+  image:
+    repository: fabric-frr
+    tag: dev
+    digest: ""
+    pullPolicy: IfNotPresent
+  resources:
+    requests: {cpu: 20m, memory: 64Mi}
+  # The Secrets in fabric-system that BGPPeers name. The agents may read only these.
+  passwordSecrets: []
+
 # These apply to all DaemonSets. The agent makes nodes ready, so it tolerates every taint.
 priorityClassName: system-node-critical
 nodeSelector: {kubernetes.io/os: linux}

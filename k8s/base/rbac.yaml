@@ -84,6 +84,13 @@ rules:
   - apiGroups: [fabric.cni.dev]
     resources: [egressaddresses/status]
     verbs: [patch]
+  # BGP sessions and routes.
+  - apiGroups: [fabric.cni.dev]
+    resources: [bgppeers, bgpadvertisements]
+    verbs: [list, watch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [bgppeers/status, bgpadvertisements/status]
+    verbs: [patch]
   # k-vswitch's settings, and the nodes that still run it (k-vswitch-peers).
   - apiGroups: [""]
     resources: [configmaps]

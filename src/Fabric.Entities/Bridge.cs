@@ -26,11 +26,14 @@ public sealed class Bridge : IEntity<Bridge.State>
         {
         }
 
-        /// <remarks>The node's own addresses stay as they are.</remarks>
+        /// <remarks>The node's own addresses and the direct MTU stay as they are.</remarks>
         public sealed record Configure(BridgeEvent.BridgeConfigured Wanted) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>
         public sealed record SetNodeAddresses(ImmutableArray<IpAddress> Addresses) : Command;
+
+        /// <param name="MtuBytes">As <see cref="BridgeEvent.BridgeConfigured.DirectMtuBytes"/>.</param>
+        public sealed record SetDirectMtu(int? MtuBytes) : Command;
 
         /// <param name="Number">The number that the port has already; null for any.</param>
         public sealed record TakeOfPort(AttachmentId Attachment, OfPort? Number = null) : Command;
@@ -65,7 +68,9 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Configure configure => Configure(state, configure.Wanted with { NodeAddresses = state.Configured?.NodeAddresses }),
+        Command.Configure configure => Configure(state,
+            configure.Wanted with { NodeAddresses = state.Configured?.NodeAddresses, DirectMtuBytes = state.Configured?.DirectMtuBytes }),
+        Command.SetDirectMtu set => Configure(state, state.Configured is { } bridge ? bridge with { DirectMtuBytes = set.MtuBytes } : null),
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
             ? configured with { NodeAddresses = set.Addresses.IsEmpty ? null : set.Addresses }
             : null),

@@ -82,6 +82,7 @@ public sealed record PortState(
         PortEvent.OfPortAssigned assigned => Advanced(this with { OfPort = assigned.OfPort }),
         // Ready keeps the MAC that the attachment was made with. A repeated ADD answers with that one.
         PortEvent.MacChanged changed => Asked(r => r with { Mac = changed.Mac }),
+        PortEvent.MtuChanged changed => Asked(r => r with { MtuBytes = changed.MtuBytes }),
         PortEvent.LinkRepaired => this,
         PortEvent.AddressesLeased { Lease: var lease } =>
             Asked(r => r with { DelegatedAddresses = lease.Addresses, Routes = lease.Routes, Delegated = lease.Answer }),

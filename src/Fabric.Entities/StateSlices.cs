@@ -10,5 +10,7 @@ internal static class StateSlices
         PolicyState.Empty,
         EgressState.Empty,
         ServiceState.Empty,
+        RoutingState.Empty,
+        BgpState.Empty,
     ];
 }

@@ -9,6 +9,7 @@ internal static class HistoryFeatures
         new PolicyHistory(),
         new ServiceFlowOwner(),
         new EgressHistory(), new EgressTrace(),
+        new RoutingHistory(), new BgpHistory(),
         new OvsCniHistory(),
     ];
 

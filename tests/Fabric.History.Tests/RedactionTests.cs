@@ -38,6 +38,8 @@ public sealed class RedactionTests
     [InlineData("node/berlin")]
     [InlineData("node-networks/berlin")]
     [InlineData("node-egress/berlin")]
+    [InlineData("node-routing/berlin")]
+    [InlineData("node-bgp/berlin")]
     [InlineData("policies/berlin")]
     [InlineData("services/berlin")]
     [InlineData("tunnel/berlin")]
@@ -48,6 +50,25 @@ public sealed class RedactionTests
         var payload = Encoding.UTF8.GetString(_redaction.Snapshot(snapshot).Payload.Span);
 
         Assert.Equal($$"""{"source":"{{stream.Replace("berlin", _redaction.Learn("node", "berlin"), StringComparison.Ordinal)}}"}""", payload);
+    }
+
+    [Fact]
+    public void Routes_and_paths_keep_no_name_and_no_address()
+    {
+        var prefix = Cidr.Parse("192.0.2.80/32");
+        var routes = new BgpRoutesChanged([], [new BgpRoute(prefix, BgpRouteKind.LoadBalancerIP, "Service shop/till", 7)],
+            [new BgpWithdrawal(prefix, "Service shop/stock has no ready endpoint")]);
+        var session = new BgpSessionChanged(new BgpSession("tor", "192.0.2.1", 1, 2, BgpSession.Established, null, "up", 1, [prefix], default), false);
+        var paths = new RoutingChanged(RoutingMode.Hybrid, [new PeerRoute(new NodeName("berlin"), prefix, PathKind.Direct, null)], [prefix]);
+        byte[][] payloads =
+        [
+            JsonSerializer.SerializeToUtf8Bytes(routes, BgpJson.Default.BgpRoutesChanged),
+            JsonSerializer.SerializeToUtf8Bytes(session, BgpJson.Default.BgpSessionChanged),
+            JsonSerializer.SerializeToUtf8Bytes(paths, RoutingJson.Default.RoutingChanged),
+        ];
+
+        Assert.All(payloads, json => Assert.DoesNotMatch(@"shop|till|stock|berlin|192\.0\.2\.",
+            Encoding.UTF8.GetString(_redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "br-int"), 1, "state", default, json)).Payload.Span)));
     }
 
     [Theory]

@@ -8,11 +8,11 @@ public sealed partial class NamespaceTests
     /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
-        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Features"],
+        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Routing", "Features"],
         ["Fabric.Node"] =
         [
             "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Policies", "Services",
-            "Egress", "Install", "Checks", "Agent",
+            "Egress", "Routing", "Bgp", "Install", "Checks", "Agent",
         ],
     };
 

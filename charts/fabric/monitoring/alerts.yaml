@@ -44,6 +44,27 @@ groups:
         annotations:
           summary: "The tunnel from {{ $labels.instance }} to {{ $labels.peer }} is down."
           runbook_url: docs/operate/monitoring.md#tunnel-health-with-bfd
+      - alert: FabricDirectPathDown
+        expr: fabric_peer_paths{path="fallback"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} tunnels to {{ $value }} pod CIDRs, because direct packets don't get there."
+          runbook_url: docs/guides/routing.md#troubleshooting
+      - alert: FabricBgpSessionDown
+        expr: fabric_bgp_session_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The BGP session of {{ $labels.instance }} with {{ $labels.peer }} is down."
+          runbook_url: docs/guides/bgp.md#troubleshooting
+      - alert: FabricBgpSpeakerDown
+        expr: fabric_bgp_speaker_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The agent on {{ $labels.instance }} can't configure its BGP speaker."
+          runbook_url: docs/guides/bgp.md#troubleshooting
       - alert: FabricFlowDrift
         expr: increase(fabric_drift_found_total[1h]) > 0
         labels: {severity: info}

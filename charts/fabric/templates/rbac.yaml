@@ -89,6 +89,13 @@ rules:
   - apiGroups: [fabric.cni.dev]
     resources: [egressaddresses/status]
     verbs: [patch]
+  # BGP sessions and routes.
+  - apiGroups: [fabric.cni.dev]
+    resources: [bgppeers, bgpadvertisements]
+    verbs: [list, watch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [bgppeers/status, bgpadvertisements/status]
+    verbs: [patch]
   # k-vswitch's settings, and the nodes that still run it (k-vswitch-peers).
   - apiGroups: [""]
     resources: [configmaps]
@@ -143,6 +150,13 @@ rules:
     resources: [secrets]
     resourceNames: [fabric-remoting]
     verbs: [get, patch]
+  {{- with .Values.bgp.passwordSecrets }}
+  # The passwords of BGP sessions.
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: {{ toJson . }}
+    verbs: [list, watch]
+  {{- end }}
   # The streams' heads with their newest commits; a head is never deleted.
   - apiGroups: [fabric.cni.dev]
     resources: [journals]

@@ -109,7 +109,7 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
                 .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
             CheckResult[] results = [.. nodes.Select(node => Of(node, statuses.GetValueOrDefault(node.Name)) with { Node = node.Name })];
             if (nodes.All(node => _ready.Contains(node.Name)) || waited >= s_agentTimeout)
-                return results;
+                return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => RoutingChecks.Of(node, statuses[node]!))];
             if (waited == TimeSpan.Zero)
                 WaitingLine.Interrupt($"Waiting up to {s_agentTimeout.TotalSeconds:0} s for agents that are not ready");
             _ready.Clear();

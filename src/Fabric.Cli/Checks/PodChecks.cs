@@ -36,7 +36,8 @@ internal sealed class PodChecks(CheckRun run)
             var plan = new PodProbes(
                 [.. running.Select(pair => new TestNode(pair.Node.Name, pair.Open, pair.Isolated, mtus[pair.Open]))],
                 [.. (service.Spec?.ClusterIPs ?? []).Select(ip => IpAddress.Parse(ip))], await dns ? $"{Service}.{objects.Namespace}.svc" : null,
-                hasPolicies: !"off".Equals(run.Installation.Options.GetValueOrDefault("network-policy"), StringComparison.OrdinalIgnoreCase));
+                hasPolicies: !"off".Equals(run.Installation.Options.GetValueOrDefault("network-policy"), StringComparison.OrdinalIgnoreCase),
+                isRouted: !"tunnel".Equals(run.Installation.Options.GetValueOrDefault("routing-mode", "tunnel"), StringComparison.OrdinalIgnoreCase));
             var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async own =>
                 own.Zip(await sessions[own.Key].SendAsync(own.Select(probe => probe.Probe), run.Interrupted))));
             // Afterwards, so that the journals have the policy and the endpoints that the packets met.

@@ -78,6 +78,7 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
             probes.Where(p => p.Sent.Check == sent.Check).Select(p => p.Sent.Probe.Address.Family).Distinct().Order(StringComparer.Ordinal));
         return sent.Check switch
         {
+            PodProbes.FullMtu when sent.Probe.FollowsPathMtu => $"UDP of {sent.Probe.PacketBytes} bytes or of the path's MTU, {families}",
             PodProbes.FullMtu or PodProbes.Fragments => $"UDP of {sent.Probe.PacketBytes} bytes, {families}",
             PodProbes.Services => $"TCP and UDP to a ClusterIP, {families}",
             PodProbes.Dns => $"a Service's name resolves, {families}",

@@ -11,7 +11,9 @@ internal sealed record PodProbe(string Check, string Node, TemporaryPod Source, 
 
 /// <summary>The packets that test pods send. Each node sends to the next one, so their number grows with the nodes, and not with pairs of them.</summary>
 /// <param name="serviceName">Null if the cluster has no DNS.</param>
-internal sealed class PodProbes(ImmutableArray<TestNode> nodes, ImmutableArray<IpAddress> clusterIps, string? serviceName, bool hasPolicies)
+/// <param name="isRouted">Whether pods have the MTU of direct paths, which tunnels don't carry.</param>
+internal sealed class PodProbes(ImmutableArray<TestNode> nodes, ImmutableArray<IpAddress> clusterIps, string? serviceName, bool hasPolicies,
+    bool isRouted = false)
 {
     public const string SameNode = "same-node", AcrossNodes = "across-nodes", FullMtu = "full-mtu", Fragments = "fragments", Services = "services",
         Dns = "dns", Policies = "policies";
@@ -48,7 +50,7 @@ internal sealed class PodProbes(ImmutableArray<TestNode> nodes, ImmutableArray<I
         {
             if (next != node)
                 yield return To(AcrossNodes, next, new Probe(ProbeKind.Tcp, address, Port));
-            yield return To(FullMtu, next, new Probe(ProbeKind.UdpWhole, address, Port, mtu));
+            yield return To(FullMtu, next, new Probe(ProbeKind.UdpWhole, address, Port, mtu, FollowsPathMtu: isRouted));
             yield return To(Fragments, next, new Probe(ProbeKind.Udp, address, Port, Math.Min(mtu * 5 / 2, 60_000)));
         }
         foreach (var address in clusterIps)

@@ -59,19 +59,19 @@ internal static class Tables
     {
         output.Write($"{a.Node}: VTEP {Words.List(a.Vteps)}, pods {Words.List(a.PodCidrs)}, "
             + $"{a.Overlay ?? "no overlay yet"}{(a.Vni is { } vni ? $" VNI {vni}" : "")}\n");
-        var watched = a.Peers.Any(p => p.Bfd is not null);
-        var table = watched
-            ? new Table("PEER", "VTEP", "POD CIDRS", "STATE", "BFD", "SINCE")
-            : new Table("PEER", "VTEP", "POD CIDRS", "STATE", "SINCE");
+        var (isWatched, isRouted) = (a.Peers.Any(p => p.Bfd is not null), a.Peers.Any(p => p.Paths is not null));
+        var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. If(isRouted, "PATH"), .. If(isWatched, "BFD"), "SINCE"]);
         foreach (var p in a.Peers)
         {
-            var (vteps, cidrs, since) = (Words.List(p.Vteps), Words.List(p.PodCidrs), Words.Time(p.Since, a.At));
-            if (watched)
-                table.Add(p.Peer.Value, vteps, cidrs, p.State, p.Bfd ?? "-", since);
-            else
-                table.Add(p.Peer.Value, vteps, cidrs, p.State, since);
+            var paths = p.Paths is { IsEmpty: false } known ? Words.List(known.Select(path => Names.Of(path.Kind)).Distinct()) : "tunnel";
+            table.Add([p.Peer.Value, Words.List(p.Vteps), Words.List(p.PodCidrs), p.State, .. If(isRouted, paths), .. If(isWatched, p.Bfd ?? "-"),
+                Words.Time(p.Since, a.At)]);
         }
         table.Write(output);
+        foreach (var path in a.Peers.SelectMany(p => p.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
+            output.Write($"{path}\n");
+
+        static string[] If(bool isShown, string cell) => isShown ? [cell] : [];
     }
 
     public static void Ports(PortsAnswer a, bool verbose, TextWriter output)

@@ -13,7 +13,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
     private const string NoReply = "no reply";
 
     // linux/in.h and linux/in6.h. PROBE sets "don't fragment", and ignores a path MTU that the kernel has learned.
-    private const int IpMtuDiscover = 10, Ipv6MtuDiscover = 23, MtuDiscoverProbe = 3;
+    private const int IpMtuDiscover = 10, Ipv6MtuDiscover = 23, MtuDiscoverProbe = 3, IpMtu = 14, Ipv6Mtu = 24;
 
     /// <summary>How many sizes one round of the search for the path MTU tries at once.</summary>
     private const int SizesPerRound = 16;
@@ -94,6 +94,9 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
             socket.SetRawSocketOption((int)level, option, BitConverter.GetBytes(MtuDiscoverProbe));
         }
         await socket.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
+        // An earlier attempt has brought the ICMP error.
+        if (probe.FollowsPathMtu)
+            probe = probe with { PacketBytes = Math.Min(probe.PacketBytes, PathMtuOf(socket)) };
         var message = new byte[Math.Max(_token.Length, probe.PacketBytes - HeaderBytes(probe))];
         _token.CopyTo(message, 0);
         var reply = new byte[message.Length + 1];
@@ -112,6 +115,14 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
         // getaddrinfo(3) can't be cancelled.
         var addresses = await Dns.GetHostAddressesAsync(probe.Name!, probe.Address.NetFamily, cancellationToken).WaitAsync(cancellationToken);
         return addresses.Select(IpAddress.From).Contains(probe.Address) ? null : $"the answer lacks {probe.Address}";
+    }
+
+    private static int PathMtuOf(Socket socket)
+    {
+        var (level, option) = socket.AddressFamily == AddressFamily.InterNetworkV6 ? (SocketOptionLevel.IPv6, Ipv6Mtu) : (SocketOptionLevel.IP, IpMtu);
+        Span<byte> value = stackalloc byte[sizeof(int)];
+        socket.GetRawSocketOption((int)level, option, value);
+        return BitConverter.ToInt32(value);
     }
 
     private static int HeaderBytes(Probe probe) => (probe.Address.IsV6 ? 40 : 20) + 8;

@@ -34,7 +34,8 @@ internal enum ProbeKind
 }
 
 /// <param name="PacketBytes">A datagram's size with its IP and UDP headers; 0: small.</param>
-internal sealed record Probe(ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null);
+/// <param name="FollowsPathMtu">Whether a whole datagram may shrink to the size that an ICMP error names.</param>
+internal sealed record Probe(ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null, bool FollowsPathMtu = false);
 
 /// <param name="Error">Why there was no reply; null if there was one.</param>
 /// <param name="LargestBytes">The largest whole packet that got a reply, if the requested size got none.</param>

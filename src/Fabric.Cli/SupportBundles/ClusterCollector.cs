@@ -16,7 +16,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     [
         "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "networkpolicies", "clusternetworkpolicies", "multi-networkpolicies",
         "network-attachment-definitions", "nodenetworks.fabric.cni.dev", "networks.fabric.cni.dev", "addresspools.fabric.cni.dev",
-        "egressaddresses.fabric.cni.dev",
+        "egressaddresses.fabric.cni.dev", "bgppeers.fabric.cni.dev", "bgpadvertisements.fabric.cni.dev",
     ];
 
     private static readonly string[] s_ofFabric = ["daemonsets", "pods", "configmaps", "events"];

@@ -31,7 +31,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
     [
         Port(bridge.TunnelPort, bridge.TunnelOfPort) with { Type = TunnelPortShape.TypeOf(bridge), Options = TunnelPortShape.OptionsOf(bridge) },
         // The MTU is pinned, because a pod port with a smaller one would pull the gateway's down with it.
-        Port(bridge.Gateway, bridge.GatewayOfPort) with { Type = "internal", MtuRequest = bridge.MtuBytes },
+        Port(bridge.Gateway, bridge.GatewayOfPort) with { Type = "internal", MtuRequest = bridge.PodMtuBytes },
     ];
 
     /// <summary>Whether an interface has the form that a port asks for.</summary>
@@ -108,13 +108,13 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
     {
         if (InterfaceOf(db.View, spec) is not { } there)
             return false;
-        if (IsOpen(there) && Fits(there with { Options = spec.Options }, spec))
+        if (IsOpen(there) && Fits(there with { Options = spec.Options, MtuRequest = spec.MtuRequest }, spec))
         {
-            // A tunnel takes new options in place. Recreating its port would lose packets.
-            if (!Same(there.Options, spec.Options))
+            // Options and MTU change in place. Recreating the port would lose packets, and the gateway's addresses.
+            if (!Fits(there, spec))
             {
-                var update = new OvsdbOperation.Update(
-                    "Interface", [OvsdbCondition.Row(there.Uuid)], OvsdbRow.Empty.With("options", OvsdbValue.TextMap(spec.Options)));
+                var update = new OvsdbOperation.Update("Interface", [OvsdbCondition.Row(there.Uuid)], OvsdbRow.Empty
+                    .With("options", OvsdbValue.TextMap(spec.Options)).With("mtu_request", spec.MtuRequest is { } mtu ? (OvsdbValue)mtu : OvsdbValue.EmptySet));
                 await db.WaitAppliedAsync(await db.CommitAsync(OvsdbTransaction.Empty.With(update), cancellationToken), cancellationToken);
             }
             return true;

@@ -15,6 +15,8 @@ internal sealed class EchoSocket : IDisposable
 
     private const int RawLevel = 255, IcmpV6Level = 58, FilterOption = 1; // SOL_RAW with ICMP_FILTER, SOL_ICMPV6 with ICMPV6_FILTER
 
+    private const int MtuDiscovery = 10, MtuDiscoveryV6 = 23, Probe = 3; // IP_MTU_DISCOVER, IPV6_MTU_DISCOVER, IP_PMTUDISC_PROBE
+
     private readonly Socket _socket;
     private readonly bool _isV6;
     private readonly IPEndPoint _anybody;
@@ -26,13 +28,24 @@ internal sealed class EchoSocket : IDisposable
 
     /// <exception cref="SocketException">The process lacks the capability NET_RAW, or the kernel the family.</exception>
     public EchoSocket(bool isV6)
+        : this(isV6, isV6 ? IPAddress.IPv6Any : IPAddress.Any)
+    {
+    }
+
+    /// <summary>Sends from one address, without fragmentation, and whatever the MTU of the route is.</summary>
+    /// <exception cref="SocketException">The process lacks the capability NET_RAW, or the machine the address.</exception>
+    public EchoSocket(IpAddress source)
+        : this(source.IsV6, source.ToNet()) => _socket.SetRawSocketOption(
+            (int)(_isV6 ? SocketOptionLevel.IPv6 : SocketOptionLevel.IP), _isV6 ? MtuDiscoveryV6 : MtuDiscovery, BitConverter.GetBytes(Probe));
+
+    private EchoSocket(bool isV6, IPAddress source)
     {
         (_isV6, _replyType, _anybody) = (isV6, isV6 ? (byte)129 : (byte)0, new IPEndPoint(isV6 ? IPAddress.IPv6Any : IPAddress.Any, 0));
         _socket = isV6
             ? new Socket(AddressFamily.InterNetworkV6, SocketType.Raw, ProtocolType.IcmpV6)
             : new Socket(AddressFamily.InterNetwork, SocketType.Raw, ProtocolType.Icmp);
         _socket.SetRawSocketOption(isV6 ? IcmpV6Level : RawLevel, FilterOption, AllBut(_replyType, isV6 ? 32 : 4));
-        _socket.Bind(_anybody);
+        _socket.Bind(new IPEndPoint(source, 0));
         _ = ListenAsync();
     }
 
@@ -92,9 +105,9 @@ internal sealed class EchoSocket : IDisposable
             question.Answer(true);
     }
 
-    private void Send(IpAddress machine, ushort sequence)
+    private void Send(IpAddress machine, ushort sequence, int packetBytes)
     {
-        var message = new byte[HeaderLength];
+        var message = new byte[Math.Max(HeaderLength, packetBytes - (_isV6 ? 40 : 20))];
         message[0] = _isV6 ? (byte)128 : (byte)8;
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(4), _identifier);
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(6), sequence);
@@ -122,8 +135,9 @@ internal sealed class EchoSocket : IDisposable
         public Task<bool> Answered => _answered.Task;
 
         /// <summary>Sends a request; it may be repeated.</summary>
+        /// <param name="packetBytes">Its size with the IP header; 0: the smallest.</param>
         /// <exception cref="SocketException">This machine has no route there, or keeps the packet in.</exception>
-        public void Send() => socket.Send(machine, sequence);
+        public void Send(int packetBytes = 0) => socket.Send(machine, sequence, packetBytes);
 
         public void Answer(bool isAlive) => _answered.TrySetResult(isAlive);
 

@@ -24,7 +24,7 @@ internal sealed class FloatingGuard : IDisposable
 
     private static readonly Dictionary<string, int> s_protocols = new(StringComparer.Ordinal) { ["TCP"] = 6, ["UDP"] = 17, ["SCTP"] = 132 };
 
-    private readonly OwnedTable _table = new(Table);
+    private readonly OwnedTable _table = new($"inet {Table}");
     private HashSet<(string Set, string Element)> _elements = [];
 
     /// <summary>Refuses at exactly these addresses. A change of one changes one element of a set.</summary>

@@ -22,7 +22,8 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
     private const byte FromAddress = 2;
 
     private readonly GatewaySettings _settings = new(host, sysctl, changing);
-    private readonly OwnedTable _table = new("fabric");
+    private readonly OwnedTable _table = new("inet fabric");
+    private readonly OwnedTables _featureTables = new();
     private readonly Dictionary<Type, IHostSetup> _applied = [];
     private ImmutableArray<PodHostPort> _hostPorts = [];
 
@@ -48,22 +49,28 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         ReturnRoutes(link, changes);
         AddressFamily[] families = [.. request.PodCidrs.Select(c => c.Network.NetFamily).Distinct()];
         var there = families.SelectMany(f => host.ListRoutes(f)).ToArray();
-        var plan = GatewayPlan.Of(request.PodCidrs, request.ClusterCidrs, link.Index, there, request.Features.SelectMany(f => f.GatewayRoutes));
+        var clusterCidrs = request.Features.Any(f => f.RoutesPods) ? [] : request.ClusterCidrs;
+        var plan = GatewayPlan.Of(request.PodCidrs, clusterCidrs, link.Index, there, request.Features.SelectMany(f => f.GatewayRoutes));
         Addresses(request, plan, link, changes);
         if (!link.IsUp)
         {
             host.ChangeLink(link.Index, new LinkChange { Up = true });
             changes.Add($"{request.Interface} set up");
         }
-        foreach (var family in families)
-            Routes(request, plan, family, link, changes);
+        Route[] routes = [.. families.SelectMany(family => AddRoutes(request, plan, family, link, changes))];
         Ruleset(request, plan, changes);
         var network = new HostNetwork(
-            host, connections, _settings, [.. there.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
+            host, connections, _settings, _featureTables, [.. there.Where(r => r.LinkIndex == link.Index).Select(GatewayPlan.DestinationOf)], changes);
         foreach (var feature in request.Features)
         {
             feature.Apply(network, _applied.GetValueOrDefault(feature.GetType()));
             _applied[feature.GetType()] = feature;
+        }
+        // Last, because a feature may have taken a route over.
+        foreach (var gone in families.SelectMany(family => OwnRoutes(family, link)).Where(r => !routes.Any(wanted => IsSame(r, wanted))))
+        {
+            host.DeleteRoute(gone);
+            changes.Add($"{request.Interface}: route to {gone.Destination} removed");
         }
         return new GatewayMade(changes.ToImmutable(), [.. plan.Others.Select(Text)]);
     }
@@ -93,7 +100,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
     }
 
     // Write only what differs: each write makes Open vSwitch read the kernel's routes anew, and notifies everybody who watches them.
-    private void Routes(GatewayRequest request, GatewayPlan plan, AddressFamily family, Link link, ImmutableArray<string>.Builder changes)
+    private Route[] AddRoutes(GatewayRequest request, GatewayPlan plan, AddressFamily family, Link link, ImmutableArray<string>.Builder changes)
     {
         var isV6 = family == AddressFamily.InterNetworkV6;
         var neighbour = new Neighbour
@@ -112,23 +119,20 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
                 Metric = GatewayPlan.Metric,
             }),
         ];
-        var there = Own();
+        var there = OwnRoutes(family, link);
         foreach (var missing in wanted.Where(w => !there.Any(r => IsSame(r, w))))
         {
             host.ReplaceRoute(missing);
             changes.Add($"{request.Interface}: route to {missing.Destination} added");
         }
-        // Those of earlier releases too, which went before all others. Look again: one may have been replaced just now.
-        foreach (var gone in Own().Where(r => !wanted.Any(w => IsSame(r, w))))
-        {
-            host.DeleteRoute(gone);
-            changes.Add($"{request.Interface}: route to {gone.Destination} removed");
-        }
-
-        Route[] Own() => [.. host.ListRoutes(family, linkIndex: link.Index).Where(r => neighbour.Address.Equals(r.Gateway))];
-
-        static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Source, b.Source) && a.Metric == b.Metric;
+        return wanted;
     }
+
+    /// <summary>Those of earlier releases too, which went before all others.</summary>
+    private Route[] OwnRoutes(AddressFamily family, Link link) =>
+        [.. host.ListRoutes(family, linkIndex: link.Index).Where(r => GatewayShape.NextHop(family == AddressFamily.InterNetworkV6).ToNet().Equals(r.Gateway))];
+
+    private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Source, b.Source) && a.Metric == b.Metric;
 
     /// <summary>
     /// Earlier releases put Fabric's route in the place of another one to the same destination. One that the kernel had made for an address of another
@@ -202,5 +206,9 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
 
     internal static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
 
-    public void Dispose() => _table.Dispose();
+    public void Dispose()
+    {
+        _table.Dispose();
+        _featureTables.Dispose();
+    }
 }

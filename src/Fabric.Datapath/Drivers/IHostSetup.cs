@@ -17,6 +17,9 @@ public interface IHostSetup
     /// <summary>Destinations that the host routes to the gateway device.</summary>
     IEnumerable<Cidr> GatewayRoutes => [];
 
+    /// <summary>Whether the feature routes the cluster CIDRs to the gateway by a table of its own. The main table then has no such route.</summary>
+    bool RoutesPods => false;
+
     /// <summary>Adds the feature's rules to the node's table, which is replaced in one transaction.</summary>
     NodeRulesetSpec AddRules(NodeRulesetSpec spec);
 
@@ -28,5 +31,5 @@ public interface IHostSetup
 /// <summary>The host's network namespace during one pass.</summary>
 /// <param name="RoutedBefore">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
 /// <param name="Changes">Receives a sentence for each change.</param>
-public sealed record HostNetwork(
-    RouteNetlink Netlink, HostConnections Connections, GatewaySettings Settings, ImmutableArray<Cidr> RoutedBefore, ImmutableArray<string>.Builder Changes);
+public sealed record HostNetwork(RouteNetlink Netlink, HostConnections Connections, GatewaySettings Settings, OwnedTables Tables,
+    ImmutableArray<Cidr> RoutedBefore, ImmutableArray<string>.Builder Changes);

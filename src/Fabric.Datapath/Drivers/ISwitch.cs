@@ -27,6 +27,9 @@ public interface ISwitch
     /// </summary>
     string? BridgeFault { get; }
 
+    /// <summary>Gives the gateway port the MTU of a changed configuration. The sessions and the flows stay.</summary>
+    Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken);
+
     /// <summary>
     /// Called when the bridge has all its flows after <see cref="ConnectAsync"/>. Until then a restarted Open vSwitch may keep the kernel's old ones.
     /// </summary>

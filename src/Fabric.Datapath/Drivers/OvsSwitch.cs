@@ -97,6 +97,12 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
     }
 
+    public Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        _database.Bridge = bridge;
+        return _database.SetUpAsync(new BridgeSetup(bridge, SFlowTargets), TakeOver, cancellationToken);
+    }
+
     public Task FlowsRestoredAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
     {
         await _holding;

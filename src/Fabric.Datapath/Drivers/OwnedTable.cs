@@ -3,7 +3,8 @@ using Fabric.Linux.Nftables;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>An nft table of family inet that is Fabric's alone. Whenever it differs from what was written, it is replaced.</summary>
+/// <summary>An nft table that is Fabric's alone. Whenever it differs from what was written, it is replaced.</summary>
+/// <param name="name">FAMILY NAME</param>
 internal sealed partial class OwnedTable(string name) : IDisposable
 {
     private readonly Nftables _nftables = Nftables.Open();
@@ -25,6 +26,16 @@ internal sealed partial class OwnedTable(string name) : IDisposable
         return true;
     }
 
+    /// <returns>False if there was no such table.</returns>
+    public bool Delete()
+    {
+        (_text, _listing) = ("", "");
+        if (Listing().Length == 0)
+            return false;
+        _nftables.Run($"delete table {name}");
+        return true;
+    }
+
     /// <summary>
     /// The table as nft prints it, with the elements of sets in order, except for those that packets add; empty if it is missing.
     /// </summary>
@@ -32,7 +43,7 @@ internal sealed partial class OwnedTable(string name) : IDisposable
     {
         try
         {
-            return Added().Replace(_nftables.Run($"list table inet {name}"), "");
+            return Added().Replace(_nftables.Run($"list table {name}"), "");
         }
         catch (NftablesException)
         {

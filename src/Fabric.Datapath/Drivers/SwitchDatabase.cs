@@ -40,12 +40,14 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
 
     public async Task SetUpAsync(BridgeSetup setup, Func<OpenVSwitchDatabase, CancellationToken, Task> takeOver, CancellationToken cancellationToken)
     {
-        _setup = setup;
+        // Its own changes are no fault.
+        _setup = null;
         await RunAsync($"set up bridge {Bridge!.Bridge}", async db =>
         {
             await takeOver(db, cancellationToken);
             await setup.ApplyAsync(db, cancellationToken);
         });
+        _setup = setup;
         Drain();
         if ((BridgeFault = setup.FaultIn(Session!.Monitor.Snapshot)) is { } fault)
             throw new SwitchException($"set up bridge {Bridge.Bridge}", fault, isTransient: true);

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Egress;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Routing;
 using Fabric.Datapath.Services;
 using Fabric.Linux.Route;
 using Fabric.Messages;
@@ -18,6 +18,7 @@ public sealed record FeatureSet
     [
         ServiceFlowSource.Causes,
         EgressPlan.Causes,
+        RoutingPlan.Causes,
         PolicyFlowSource.Causes,
     ];
 
@@ -35,13 +36,15 @@ public sealed record FeatureSet
         [
             new ServiceFlowSource(NodePortCidrs),
             new EgressPlan(NotMasqueraded),
+            new RoutingPlan(),
             new PolicyFlowSource(LogsDrops),
-        ], new TunnelTransport());
+        ]);
 
     public ImmutableArray<HostFeature> NewHostFeatures() =>
     [
         ServiceHostSetup.Feature(ServiceCidrs, NodePortCidrs, MinConntrackEntries),
         EgressHostSetup.Of,
+        RoutingHostSetup.Feature(),
     ];
 
     /// <summary>Removes what features keep on the host beside the gateway device and the nftables table.</summary>
@@ -49,5 +52,6 @@ public sealed record FeatureSet
     public static IEnumerable<string> Uninstall(RouteNetlink host) =>
     [
         .. EgressRoutes.Reconcile(host, []),
+        .. DirectRoutes.Remove(host),
     ];
 }

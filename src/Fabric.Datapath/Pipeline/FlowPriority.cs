@@ -9,6 +9,9 @@ internal static class FlowPriority
     internal static class Classifier
     {
         internal const ushort TaggedFrame = 300;
+        internal const ushort Refragmented = 140;
+        internal const ushort Direct = 130;
+        internal const ushort UnknownDirect = 120;
         internal const ushort NodeIdentity = 110;
         internal const ushort EgressRedirect = 107;
         internal const ushort EgressAnswer = 105;
@@ -135,6 +138,7 @@ internal static class FlowPriority
 
     internal static class Forward
     {
+        internal const ushort TunneledProbe = 410;
         internal const ushort ReplyToGateway = 400;
         internal const ushort Refused = 350;
         internal const ushort LocalAddress = 300;
@@ -142,6 +146,7 @@ internal static class FlowPriority
         internal const ushort EgressToCluster = 220;
         internal const ushort EgressOfPeer = 210;
         internal const ushort FromTunnel = 200;
+        internal const ushort DirectPeer = 155;
         internal const ushort Peer = 150;
         internal const ushort UnknownInCluster = 100;
         internal const ushort NotOutside = 70;
@@ -168,8 +173,16 @@ internal static class FlowPriority
 
     internal static class Output
     {
+        internal const ushort SizeCheck = 340;
         internal const ushort AnswerToMasqueraded = 330;
         internal const ushort AnswerOfService = 320;
+        internal const ushort DirectOfHost = 315;
         internal const ushort AnswerToEgress = 310;
+    }
+
+    internal static class TunnelMtu
+    {
+        internal const ushort Oversize = 200;
+        internal const ushort Fragment = 100;
     }
 }

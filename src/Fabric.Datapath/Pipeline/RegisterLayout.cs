@@ -54,6 +54,15 @@ public static class RegisterLayout
     /// <summary>reg0[14]: a learned flow has set the tunnel's ends to the node that holds the packet's egress IP.</summary>
     public static Subfield Redirected { get; } = OxmField.Registers[0][14, 14];
 
+    /// <summary>reg0[15]: the packet comes from a peer, or goes to one, without encapsulation.</summary>
+    public static Subfield Direct { get; } = OxmField.Registers[0][15, 15];
+
+    /// <summary>reg0[16]: the packet is too large for the tunnel.</summary>
+    public static Subfield Oversize { get; } = OxmField.Registers[0][16, 16];
+
+    /// <summary>reg0[17]: a fragment that the host has made of such a packet.</summary>
+    public static Subfield Refragmented { get; } = OxmField.Registers[0][17, 17];
+
     /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[1].All;
 

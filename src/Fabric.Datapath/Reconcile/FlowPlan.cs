@@ -13,7 +13,7 @@ namespace Fabric.Datapath.Reconcile;
 /// Each attachment takes several passes. Most of them find nothing changed, and get the same plan object. If one port among hundreds has changed,
 /// each of the others costs one comparison. Not thread-safe; lives on the event loop.
 /// </remarks>
-public sealed class FlowPlan(IEnumerable<IFlowSource> sources, IPeerTransport peers)
+public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 {
     internal const string NetworkKind = "network";
 
@@ -119,7 +119,8 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources, IPeerTransport pe
                 continue;
             var owner = Tunnel.Id(peer);
             _tunnels[peer] = (tunnel, owner);
-            plan[owner] = Planned(peers.FlowsOf(_network!, tunnel, CauseOf(owner)));
+            plan[owner] = Planned(PeerFlows.For(_network!,
+                new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, Key = tunnel.Key, VtepMacs = tunnel.VtepMacs, CauseSet = CauseOf(owner) }));
         }
         if (_tunnels.Count > tunnels.Count)
         {

@@ -173,7 +173,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
     private GatewayRequest RequestFor(BridgeEvent.BridgeConfigured bridge) => new(
         bridge.Gateway,
         bridge.GatewayMac,
-        bridge.MtuBytes,
+        bridge.PodMtuBytes,
         bridge.PodCidrs,
         bridge.ClusterCidrs,
         notMasqueraded,

@@ -19,6 +19,9 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
 
     private readonly AsyncSignal _wake = new();
 
+    /// <summary>Attachments whose links the agent itself is changing. They differ from the journal for a moment, which is no damage.</summary>
+    public ISet<AttachmentId> Changing { get; } = new HashSet<AttachmentId>();
+
     /// <summary>Called when something in the node's network has changed.</summary>
     public void Wake() => _wake.Set();
 
@@ -50,7 +53,8 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
     {
         ImmutableArray<HostLinkRequest> wanted =
         [
-            .. ports.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false }).Select(p => WantedOf(p.Request!, p.Ready!.HostIfIndex, MacOf(p))),
+            .. ports.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false } && !Changing.Contains(p.Request!.Attachment))
+                .Select(p => WantedOf(p.Request!, p.Ready!.HostIfIndex, MacOf(p))),
         ];
         try
         {

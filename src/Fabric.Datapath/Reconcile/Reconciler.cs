@@ -33,6 +33,7 @@ public sealed class Reconciler
     private readonly Dictionary<AttachmentId, CorrelationId> _detachedEarly = [];
     private bool _needsResync = true;
     private bool _wasInStep;
+    private int _gatewayMtuBytes;
     private bool _auditDue;
     private bool _stopping;
     private CancellationToken _running;
@@ -248,6 +249,7 @@ public sealed class Reconciler
         {
             _flows.RetryRefused();
             await _switch.ConnectAsync(bridge, cancellationToken);
+            _gatewayMtuBytes = bridge.PodMtuBytes;
             _plan.HasMeters = _switch.HasMeters;
             // Take one state for both: a flow whose meter is missing would be refused.
             var found = Wanted();
@@ -262,6 +264,11 @@ public sealed class Reconciler
             await _meters.SetAsync(Wanted(), cancellationToken);
             await _flows.AuditAsync(bridge, RepairsDrift, cancellationToken);
             _flows.RetryRefused();
+        }
+        if (_gatewayMtuBytes != bridge.PodMtuBytes)
+        {
+            await _switch.ResizeGatewayAsync(bridge, cancellationToken);
+            _gatewayMtuBytes = bridge.PodMtuBytes;
         }
         if (resynced || isAudit)
             _ports.RetryRefused();

@@ -25,4 +25,7 @@ public enum FlowKind : byte
 
     /// <summary>Under which address pods leave the cluster.</summary>
     Egress = 6,
+
+    /// <summary>Paths to peers without encapsulation.</summary>
+    Routing = 7,
 }

@@ -87,4 +87,7 @@ public enum PipelineTable : byte
 
     /// <summary>Sends the packet to the port that Forward chose.</summary>
     Output = 150,
+
+    /// <summary>Hands packets that are too large for the tunnel to the host.</summary>
+    TunnelMtu = 160,
 }

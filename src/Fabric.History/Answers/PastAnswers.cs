@@ -19,6 +19,9 @@ public sealed class PastAnswers
         _times = new StreamTimes(history.Journal, NodeHistory.Catalog);
     }
 
+    /// <summary>The node's state at the moment.</summary>
+    public StateAt At => _at;
+
     /// <param name="at">The journal's newest moment if null.</param>
     /// <exception cref="HistoryException">The journal does not know that moment.</exception>
     public static async Task<PastAnswers> AtAsync(NodeHistory history, EventBound? at, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Cluster;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.History;
@@ -23,7 +24,9 @@ public static class PeerAnswers
                     ? at.State.Tunnels.Values
                     : at.State.NetworkTunnels.Values.Where(t => t.Network == network.Network)).Select(t => new PeerEntry(
                     t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, states.GetValueOrDefault(t.Peer, "open"),
-                    since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer))),
+                    since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer),
+                    network is null && at.State.Routing.Mode != RoutingMode.Tunnel
+                        ? [.. t.PodCidrs.Select(cidr => at.State.Routing.PathTo(t.Peer, cidr)).OfType<PeerRoute>()] : null)),
             ], at.AsOf);
     }
 

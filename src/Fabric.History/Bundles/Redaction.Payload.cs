@@ -12,7 +12,7 @@ public sealed partial class Redaction
     private static readonly HashSet<string> s_words = new(StringComparer.Ordinal)
     {
         "bootId", "bridge", "code", "configurationDigest", "datapathType", "digest", "gateway", "hlc", "hostInterface", "interfaceUuid",
-        "ipamPlugin", "manifest", "network", "overlay", "portName", "source", "stage", "state", "tunnelPort", "version",
+        "bfd", "ipamPlugin", "kind", "manifest", "mode", "network", "overlay", "portName", "source", "stage", "state", "tunnelPort", "version",
     };
 
     /// <param name="kind">The stream's.</param>

@@ -68,8 +68,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         {
             "port" => new PersistenceId(stream.Kind, Attachment(stream.Key)),
             _ when IsPerNode(stream) => new PersistenceId(stream.Kind, Node(stream.Key)),
-            ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source)
-                && source.Kind is PoliciesChanged.StreamKind or EgressChanged.StreamKind =>
+            ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source) && IsPerNode(source) =>
                 ClusterObserver.Id(Stream(source)),
             // tunnel/PEER, or tunnel/NETWORK/PEER in a virtual network.
             "tunnel" when stream.Key.LastIndexOf('/') + 1 is var peer =>
@@ -85,7 +84,8 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     }
 
     private static bool IsPerNode(PersistenceId stream) =>
-        stream.Kind is "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind;
+        stream.Kind is "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind
+            or RoutingChanged.StreamKind or BgpEvent.StreamKind;
 
     private string Node(string name) => Known("node", name);
 
@@ -106,7 +106,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     {
         var bits = ulong.Parse(match.Groups["bits"].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
         if (!Cookie.TryRead(bits, out var cookie)
-            || cookie.Kind is not (FlowKind.Peer or FlowKind.Pod or FlowKind.Policy or FlowKind.Service or FlowKind.Egress))
+            || cookie.Kind is not (FlowKind.Peer or FlowKind.Pod or FlowKind.Policy or FlowKind.Service or FlowKind.Egress or FlowKind.Routing))
             return match.Value;
         var cause = _causes.GetValueOrDefault((long)cookie.CauseSet, pseudonyms.Number((long)cookie.CauseSet) & (long)Cookie.MaxCauseSet);
         return $"cookie={new Cookie(cookie.Kind, (ulong)cause)}";

@@ -13,8 +13,12 @@ public static class EventNames
         ("addresses-leased", "attachment-ready", "\"lease\":"),
         ("place-changed", "attachment-ready", "\"userBridge\":"),
         ("chains-changed", "attachment-ready", "\"chains\":"),
-        .. new[] { "policies-changed", "egress-changed", "agent-joined", "agent-unreachable", "agent-reachable", "agent-gone" }
-            .Select(name => (name, "cluster-event-observed", $"\"manifest\":\"{name}/1\"")),
+        ("mtu-changed", "attachment-ready", "\"newMtuBytes\":"),
+        .. new[]
+        {
+            "policies-changed", "egress-changed", "routing-changed", "bgp-session-changed", "bgp-routes-changed", "agent-joined", "agent-unreachable",
+            "agent-reachable", "agent-gone",
+        }.Select(name => (name, "cluster-event-observed", $"\"manifest\":\"{name}/1\"")),
     ];
 
     /// <summary>A name that once stood for more still finds all of that.</summary>

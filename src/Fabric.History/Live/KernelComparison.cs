@@ -64,8 +64,8 @@ public static class KernelComparison
         }
         if (!live.IsUp)
             yield return Other("gateway device down", "up", "down");
-        if (live.MtuBytes != bridge.MtuBytes)
-            yield return Other("wrong MTU", $"{bridge.MtuBytes}", $"{live.MtuBytes}");
+        if (live.MtuBytes != bridge.PodMtuBytes)
+            yield return Other("wrong MTU", $"{bridge.PodMtuBytes}", $"{live.MtuBytes}");
         if (live.Mac != bridge.GatewayMac)
             yield return Other("wrong MAC", $"{bridge.GatewayMac}", $"{live.Mac}");
         foreach (var missing in GatewayShape.Addresses(bridge.PodCidrs).Where(a => !live.Addresses.Contains(a.Value)))

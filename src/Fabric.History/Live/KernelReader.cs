@@ -60,7 +60,7 @@ public static class KernelReader
         return new LiveGateway(link.IsUp, link.MtuBytes, MacAddress.From(link.Mac),
             [.. host.ListAddresses(link.Index).Select(a => IpAddress.From(a.Address))],
             [.. new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 }
-                .SelectMany(family => host.ListRoutes(family, linkIndex: link.Index))
+                .SelectMany(family => host.ListRoutes(family, table: null, link.Index))
                 .Select(r => (CidrOf(r.Destination), From(r.Gateway), From(r.Source)))]);
     }
 

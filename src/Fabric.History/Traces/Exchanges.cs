@@ -81,7 +81,9 @@ public sealed class Exchanges(IPacketTracer tracer)
             if (next != VirtualMac.Value)
                 packet = packet.With(OxmField.EthDst, next.Bits);
         }
-        if (journey.End is JourneyEnd.LeftFor left)
+        if (journey.End is JourneyEnd.LeftFor { IsDirect: true })
+            packet = DirectHops.Arrival(packet, last.Node);
+        else if (journey.End is JourneyEnd.LeftFor left)
             packet = Headers.FromTunnel(packet, output.Port.Value, VniOf(output.Packet), left.Vtep, OwnVtep(last.Node, left.Vtep));
         packet = HistoryFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
         return await WalkAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
@@ -116,8 +118,11 @@ public sealed class Exchanges(IPacketTracer tracer)
             if (hops.Count == MostHops)
                 return new Journey(hops.ToImmutable(), new JourneyEnd.Unknown(at, "the packet goes in circles between nodes"));
             var sent = ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet;
-            packet = Headers.FromTunnel(sent, next.Bridge!.TunnelOfPort.Value, VniOf(sent), OwnVtep(at, left.Vtep), left.Vtep);
-            (from, at) = ($"the tunnel from {at.Name}", next);
+            if (left.IsDirect && next.Bridge!.DirectMtuBytes is null)
+                return new Journey(hops.ToImmutable(), new JourneyEnd.Unknown(next, $"{at.Name} routes it directly, and this node accepts only tunnels"));
+            packet = left.IsDirect ? DirectHops.Arrival(sent, next)
+                : Headers.FromTunnel(sent, next.Bridge!.TunnelOfPort.Value, VniOf(sent), OwnVtep(at, left.Vtep), left.Vtep);
+            (from, at) = ($"{PathOf(left)} from {at.Name}", next);
         }
     }
 
@@ -150,7 +155,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         }
         var output = ((TraceVerdict.Sent)trace.Verdict).Outputs[0];
         if (output.Port.Value == node.Bridge?.GatewayOfPort.Value || output.Port == Ovs.OpenFlow.OfPort.Local)
-            return new JourneyEnd.ToHost(node);
+            return DirectHops.Departure(output.Packet, node) ?? (JourneyEnd)new JourneyEnd.ToHost(node);
         if (output.Port.Value == node.Bridge?.TunnelOfPort.Value)
         {
             return Headers.VtepOf(output.Packet) is { } vtep
@@ -166,9 +171,11 @@ public sealed class Exchanges(IPacketTracer tracer)
     {
         JourneyEnd.Delivered delivered => delivered.Words,
         JourneyEnd.ToHost => "the host",
-        JourneyEnd.LeftFor left => left.Peer is { } peer ? $"the tunnel to {peer}" : $"the tunnel to {left.Vtep}",
+        JourneyEnd.LeftFor left => $"{PathOf(left)} to {left.Peer?.Value ?? $"{left.Vtep}"}",
         _ => null,
     };
+
+    private static string PathOf(JourneyEnd.LeftFor left) => left.IsDirect ? "the direct route" : "the tunnel";
 
     private static NodeName? PeerAt(PastNode node, IpAddress vtep) =>
         node.State.Tunnels.Values.Concat(node.State.NetworkTunnels.Values).FirstOrDefault(t => t.Vteps.Contains(vtep))?.Peer;

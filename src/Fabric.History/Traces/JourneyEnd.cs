@@ -34,6 +34,9 @@ public abstract record JourneyEnd
         /// <inheritdoc cref="ToHost.Onward"/>
         public string? Onward { get; init; }
 
+        /// <summary>Whether the host routes it there without encapsulation.</summary>
+        public bool IsDirect { get; init; }
+
         public override string ToString() => Peer is { } peer
             ? Onward is not null ? $"sent by {Node.Name} to {peer} ({Vtep}), where it {Onward}" : $"sent by {Node.Name} to {peer} ({Vtep}); give that node's --journal too to follow it there"
             : $"sent by {Node.Name} to the VTEP {Vtep}, where no peer is known";

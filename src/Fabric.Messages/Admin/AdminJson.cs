@@ -20,6 +20,7 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(FlowsAnswer))]
 [JsonSerializable(typeof(PoliciesAnswer))]
 [JsonSerializable(typeof(ServicesAnswer))]
+[JsonSerializable(typeof(BgpAnswer))]
 [JsonSerializable(typeof(PolicyPeersLine))]
 [JsonSerializable(typeof(ConnectionsAnswer))]
 [JsonSerializable(typeof(PolicyTestAnswer))]

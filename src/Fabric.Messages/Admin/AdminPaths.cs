@@ -33,6 +33,9 @@ public static class AdminPaths
     /// <summary>Takes <c>at</c>, as <see cref="Policies"/> does.</summary>
     public const string Services = "/v1/services";
 
+    /// <inheritdoc cref="Services"/>
+    public const string Bgp = "/v1/bgp";
+
     /// <summary>
     /// For other agents: takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c>; answers <see cref="PolicyPeersLine"/>s (NDJSON)
     /// without end.

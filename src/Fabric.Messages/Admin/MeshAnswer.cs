@@ -22,6 +22,7 @@ public sealed record MeshAnswer(
 /// What BFD says of the path: <c>up</c>, <c>down</c>, <c>init</c>, <c>admin_down</c> or <c>starting</c>; null where it is off.
 /// </param>
 /// <param name="Since">When the way to the peer last changed; null when the journal does not reach back that far.</param>
+/// <param name="Paths">Those of its pod CIDRs that have been probed; null in the routing mode tunnel.</param>
 public sealed record PeerEntry(
     NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs, string State, DateTimeOffset? Since,
-    string? Bfd = null);
+    string? Bfd = null, ImmutableArray<PeerRoute>? Paths = null);

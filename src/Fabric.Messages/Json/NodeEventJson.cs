@@ -16,6 +16,7 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(PortEvent.AddressesLeased))]
 [JsonSerializable(typeof(PortEvent.PlaceChanged))]
 [JsonSerializable(typeof(PortEvent.ChainsChanged))]
+[JsonSerializable(typeof(PortEvent.MtuChanged))]
 [JsonSerializable(typeof(PortEvent.AttachmentFailed))]
 [JsonSerializable(typeof(PortEvent.AttachmentOrphaned))]
 [JsonSerializable(typeof(PortEvent.DetachRequested))]

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary>
-/// The form of <c>attachment-ready/1</c>. The first releases have no other for what becomes of a ready attachment: at most one of the last five properties
+/// The form of <c>attachment-ready/1</c>. The first releases have no other for what becomes of a ready attachment: at most one of the last six properties
 /// is set then, beside the facts that the attachment became ready with.
 /// </summary>
 internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
@@ -37,6 +37,9 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ChainUse? Chains { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? NewMtuBytes { get; init; }
+
     public PortEvent ToEvent()
     {
         var ready = new PortEvent.AttachmentReady(
@@ -46,6 +49,7 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
             : Lease is { } lease ? new PortEvent.AddressesLeased(lease) { Ready = ready }
             : UserBridge is { } place ? new PortEvent.PlaceChanged(place) { Ready = ready }
             : Chains is { } use ? new PortEvent.ChainsChanged(use) { Ready = ready }
+            : NewMtuBytes is { } mtu ? new PortEvent.MtuChanged(mtu) { Ready = ready }
             : ready;
     }
 
@@ -64,6 +68,8 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
     public static AttachmentReadyForm Of(PortEvent.PlaceChanged e) => Before(e) with { UserBridge = e.Place };
 
     public static AttachmentReadyForm Of(PortEvent.ChainsChanged e) => Before(e) with { Chains = e.Use };
+
+    public static AttachmentReadyForm Of(PortEvent.MtuChanged e) => Before(e) with { NewMtuBytes = e.MtuBytes };
 
     private static AttachmentReadyForm Before(PortEvent.AttachmentChanged e) =>
         Of(e.Ready ?? new PortEvent.AttachmentReady(0, 0, default, 0, default, UserBridgePort.NoOfPort, "")) with { LinkMadeAt = null, ForwardingAt = null };

@@ -33,6 +33,14 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool HasTunnelChecksums { get; init; }
 
+        /// <summary>The MTU of paths without encapsulation; null if the node accepts only tunnels. <see cref="MtuBytes"/> is the tunnels'.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public int? DirectMtuBytes { get; init; }
+
+        /// <summary>The MTU of the gateway, and of pods on the default network.</summary>
+        [JsonIgnore]
+        public int PodMtuBytes => DirectMtuBytes ?? MtuBytes;
+
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {
@@ -49,14 +57,15 @@ public abstract record BridgeEvent : IEvent
                 == (other.Bridge, other.DatapathType, other.PipelineVersion, other.Gateway, other.GatewayMac, other.GatewayOfPort, other.TunnelPort)
             && (TunnelOfPort, Overlay, OverlayPort, Vni, MtuBytes, ConntrackZone, SetsTunnelSource)
                 == (other.TunnelOfPort, other.Overlay, other.OverlayPort, other.Vni, other.MtuBytes, other.ConntrackZone, other.SetsTunnelSource)
-            && HasTunnelChecksums == other.HasTunnelChecksums
+            && (HasTunnelChecksums, DirectMtuBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes)
             && ClusterCidrs.SequenceEqual(other.ClusterCidrs) && PodCidrs.SequenceEqual(other.PodCidrs) && Vteps.SequenceEqual(other.Vteps)
             && (ServiceCidrs ?? []).SequenceEqual(other.ServiceCidrs ?? []) && (NodeAddresses ?? []).SequenceEqual(other.NodeAddresses ?? []);
 
         public override int GetHashCode() => HashCode.Combine(Bridge, Vni, MtuBytes);
 
         public override string Describe() =>
-            $"bridge {Bridge} configured: {DatapathType} datapath, {Overlay} port {OverlayPort}, VNI {Vni}, MTU {MtuBytes}, pipeline {PipelineVersion}";
+            $"bridge {Bridge} configured: {DatapathType} datapath, {Overlay} port {OverlayPort}, VNI {Vni}, MTU {MtuBytes}, pipeline {PipelineVersion}"
+            + (DirectMtuBytes is { } direct ? $", direct routing with MTU {direct}" : "");
     }
 
     public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, bool EndedRest) : BridgeEvent

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Messages;
 
@@ -10,6 +11,13 @@ namespace Fabric.Messages;
 internal static class ObservedForm
 {
     private const string Joined = "agent-joined/1", Unreachable = "agent-unreachable/1", Reachable = "agent-reachable/1", Gone = "agent-gone/1";
+
+    private static readonly Dictionary<string, JsonTypeInfo> s_features = new(StringComparer.Ordinal)
+    {
+        [RoutingChanged.Manifest] = RoutingJson.Default.RoutingChanged,
+        [BgpSessionChanged.Manifest] = BgpJson.Default.BgpSessionChanged,
+        [BgpRoutesChanged.Manifest] = BgpJson.Default.BgpRoutesChanged,
+    };
 
     public static IObservedEvent Read(ClusterEventObserved copy)
     {
@@ -22,6 +30,8 @@ internal static class ObservedForm
             Unreachable => new AgentEvent.AgentUnreachable(source, number, Agent().Node, Agent().UnreachableFrom),
             Reachable => new AgentEvent.AgentReachable(source, number, Agent().Node),
             Gone => new AgentEvent.AgentGone(source, number, Agent().Node, Agent().UnreachableFrom),
+            _ when s_features.TryGetValue(copy.Manifest, out var json) =>
+                (copy.Payload.Deserialize(json) as FeatureEvent ?? throw new JsonException($"{copy.Manifest} is null")) with { Source = source, SequenceNr = number },
             _ => copy,
         };
 
@@ -33,6 +43,12 @@ internal static class ObservedForm
 
     public static ClusterEventObserved Of(EgressChanged e, Hlc at) =>
         new(e.Source, e.SequenceNr, EgressChanged.Manifest, at, e.ToPayload(), e.Description);
+
+    public static ClusterEventObserved Of(FeatureEvent e, Hlc at)
+    {
+        var (manifest, json) = s_features.First(feature => feature.Value.Type == e.GetType());
+        return new(e.Source, e.SequenceNr, manifest, at, JsonSerializer.SerializeToElement(e with { Source = default, SequenceNr = 0 }, json), e.Summarize());
+    }
 
     public static ClusterEventObserved Of(AgentEvent.AgentJoined e, Hlc at) => Of(e, Joined, [], at);
 

@@ -123,6 +123,12 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"the host's end of the pod's link was repaired: {string.Join(", ", Findings)}";
     }
 
+    /// <summary>The node's routing mode has changed, and its pods' MTU with it.</summary>
+    public sealed record MtuChanged(int MtuBytes) : AttachmentChanged
+    {
+        public override string Describe() => $"the pod's link has MTU {MtuBytes} now";
+    }
+
     /// <summary>A later plugin of the list gave the pod's interface another MAC.</summary>
     public sealed record MacChanged(MacAddress Mac) : AttachmentChanged
     {

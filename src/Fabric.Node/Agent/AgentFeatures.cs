@@ -1,6 +1,8 @@
+using Fabric.Datapath.Routing;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
 using Fabric.Node.Base;
+using Fabric.Node.Bgp;
 using Fabric.Node.Compatibility.Flannel;
 using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Compatibility.Linen;
@@ -13,6 +15,7 @@ using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
 using Fabric.Node.Policies;
 using Fabric.Node.Remoting;
+using Fabric.Node.Routing;
 using Fabric.Node.Services;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -24,7 +27,7 @@ internal static class AgentFeatures
     /// <summary>Registers the features that use the machine only through registered services. The simulation runs this same list.</summary>
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddControlPlane().AddCluster().AddAddresses();
+        services.AddControlPlane().AddCluster().AddAddresses().AddDirectRouting();
         if (options.Kubernetes is not null)
         {
             services.AddKubernetes();
@@ -41,6 +44,7 @@ internal static class AgentFeatures
     public static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddMachine().AddHostWatch().AddLinen().AddVSwitch();
+        services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>().AddBgp(options.Bgp);
         services.AddOvsCni(options);
         services.AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         if (options.MetricsAddress is not null)

@@ -19,6 +19,8 @@ internal sealed class Attacher(
     {
         var attachment = request.Attachment!.Value;
         var node = settings();
+        if (request.Configuration.VirtualNetwork is null && node.DirectMtuBytes is { } direct)
+            node = node with { MtuBytes = direct };
         if (request.Configuration.MtuBytes > node.MtuBytes)
         {
             return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",

@@ -18,5 +18,8 @@ internal static class CniFeature
 
     private static CniSettings SettingsOf(NodeParameters node, NodeState state) => new(
         node.Options.Bridge.Value, node.Network, node.MtuBytes, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
-        [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))]);
+        [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
+    {
+        DirectMtuBytes = node.Options.RoutingMode == RoutingMode.Tunnel ? null : state.Bridge.Configured?.DirectMtuBytes,
+    };
 }

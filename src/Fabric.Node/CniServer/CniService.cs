@@ -45,11 +45,15 @@ internal sealed class CniService(
 }
 
 /// <summary>What the CNI service needs to know of the node.</summary>
-/// <param name="MtuBytes">The fabric's MTU; a configuration may ask for less.</param>
+/// <param name="MtuBytes">The tunnels' MTU; a configuration may ask for less.</param>
 /// <param name="Network">The default network's name in persistence ids.</param>
 /// <param name="PodCidrs">This node's blocks of the default network.</param>
 /// <param name="AlwaysReached">
 /// What pods reach by the default network even if their default route leads elsewhere: other pods, Services and this node.
 /// </param>
 public sealed record CniSettings(string Bridge, string Network, int MtuBytes, string BootId, ImmutableArray<PersistenceId> Pools,
-    ImmutableArray<Cidr> PodCidrs, ImmutableArray<Cidr> AlwaysReached);
+    ImmutableArray<Cidr> PodCidrs, ImmutableArray<Cidr> AlwaysReached)
+{
+    /// <summary>The MTU on the default network, if it is not the tunnels'.</summary>
+    public int? DirectMtuBytes { get; init; }
+}

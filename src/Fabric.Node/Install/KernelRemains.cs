@@ -12,7 +12,7 @@ namespace Fabric.Node.Install;
 /// <summary>What agents have left in the kernel: host ends of pod links, VLAN interfaces, virtual IPs, routing rules, and nftables tables.</summary>
 internal sealed class KernelRemains : IDisposable
 {
-    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "inet fabric-addresses"];
+    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "netdev fabric-direct", "inet fabric-addresses"];
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
 

@@ -22,7 +22,7 @@ public static class NodeNetworkReport
             [.. facts.State.PodCidrs.Select(c => c.ToString())],
             [.. node.Vteps.Select(v => v.ToString())],
             node.Options.Overlay.ToString().ToLowerInvariant(),
-            node.MtuBytes,
+            facts.State.Bridge.Configured?.DirectMtuBytes ?? node.MtuBytes,
             facts.State.Ports.Count,
             node.Version,
             new PeerCounts(Count(MemberState.Up), Count(MemberState.Leaving), Count(MemberState.Joining), Count(MemberState.Unreachable),

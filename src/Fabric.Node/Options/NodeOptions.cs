@@ -38,6 +38,10 @@ public sealed record NodeOptions
     /// <summary>Empty if the addresses are determined at start.</summary>
     public required ImmutableArray<IpAddress> UnderlayAddresses { get; init; }
 
+    public RoutingMode RoutingMode { get; init; }
+
+    public BgpOptions Bgp { get; init; } = BgpOptions.Off;
+
     public required OverlayKind Overlay { get; init; }
 
     /// <summary>0 for GRE, which has none.</summary>

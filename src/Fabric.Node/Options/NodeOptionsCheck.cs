@@ -31,6 +31,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             NodePrefixLength = PrefixLength("node-prefix-length", 8, 30, clusterCidrs.FirstOrDefault(c => !c.IsV6)),
             NodePrefixLengthV6 = PrefixLength("node-prefix-length-v6", 16, 120, clusterCidrs.FirstOrDefault(c => c.IsV6)),
             UnderlayAddresses = Addresses("underlay-address"),
+            RoutingMode = Enum.Parse<RoutingMode>(OneOf("routing-mode", "tunnel", "hybrid", "native"), ignoreCase: true),
+            Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), AbsolutePath("bgp-dir"), Number("bgp-table", 1, 252)),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
             ServiceCidrs = Cidrs("service-cidr", required: false),
@@ -134,6 +136,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("flannel-peers")}: set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
         if (options.Services != ServiceScope.Off && options.Kubernetes is null)
             errors.Add($"{raw.Source("services")}: Services are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
+        if (options.Bgp.Speaker != BgpSpeakerKind.Off && options.Kubernetes is null)
+            errors.Add($"{raw.Source("bgp")}: BGPAdvertisements are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
         if (options.UsesBfd && options.Vni == Vni.OfPaths)
             errors.Add($"{raw.Source("vni")}: {options.Vni} is the VNI of BFD's packets; choose another one, or --bfd off");
         // Otherwise an agent that restarts slowly would take its node out of the mesh.

@@ -251,7 +251,7 @@ public sealed class ClusterEntityTests
     [Fact]
     public void A_new_form_is_written_once_the_upgrade_is_final_and_then_the_last_release_is_left_out() => SimulatedLoop.Run(async time =>
     {
-        var next = ClusterEvents.Catalog.With("member-up/2", ClusterEventJson.Default.MemberUp, FormatLevel.Newest);
+        var next = ClusterEvents.Catalog.With("member-up/2", ClusterEventJson.Default.MemberUp, level: 2);
         var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default with { Catalog = next });
         await Observe(one, Lease("new", 1, 2));
         await Observe(one, Lease("new", 2, 2));
@@ -263,6 +263,19 @@ public sealed class ClusterEntityTests
             manifests.Add(e.Manifest);
         Assert.Equal(
             ["member-joining/1", "member-up/1", "member-restarted/1", "member-up/1", "upgrade-finalized/2", "member-restarted/1", "member-up/2"], manifests);
+    });
+
+    [Fact]
+    public void An_upgrade_is_finalized_in_the_form_of_its_own_level_which_all_members_read() => SimulatedLoop.Run(async time =>
+    {
+        var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default);
+        await Observe(one, Lease("new", 1, 3), Lease("late", 1, 2));
+        await Finalize(one, 2);
+        await Observe(one, Lease("new", 1, 3), Lease("late", 2, 3));
+        await Finalize(one, 3);
+
+        Assert.Equal(["upgrade-finalized/2", "upgrade-finalized/3"], await _memory.ReadAsync(Membership.Id("test"), 1, default)
+            .Select(e => e.Manifest).Where(manifest => manifest.StartsWith("upgrade", StringComparison.Ordinal)).ToListAsync());
     });
 
     [Fact]
@@ -300,8 +313,8 @@ public sealed class ClusterEntityTests
     private static async Task Observe(ClusterEntities entities, params LeaseObservation[] leases) =>
         Assert.IsType<AskResult.Replied>(await entities.Membership.AskAsync(new Membership.Command.Observe([.. leases]), default));
 
-    private static async Task Finalize(ClusterEntities entities) => Assert.IsType<AskResult.Replied>(
-        await entities.Membership.AskAsync(new Membership.Command.FinalizeUpgrade(new NodeName("one"), FormatLevel.Newest, "a test"), default));
+    private static async Task Finalize(ClusterEntities entities, int level = 2) => Assert.IsType<AskResult.Replied>(
+        await entities.Membership.AskAsync(new Membership.Command.FinalizeUpgrade(new NodeName("one"), level, "a test"), default));
 
     private static async Task Configure(ClusterEntities entities) => Assert.IsType<AskResult.Replied>(await entities.PodCidr.AskAsync(
         new PodCidr.Command.Configure(PodCidr.SourceFabric, [new ClusterCidr(Cidr.Parse("10.244.0.0/16"), 24)]), default));

@@ -70,6 +70,8 @@ internal static class NodeEventSamples
         ["addresses-leased-1"] = Leased(),
         ["place-changed-1"] = Placed(),
         ["chains-changed-1"] = Chained(),
+        ["mtu-changed-1"] = NewMtu(),
+        ["attachment-ready-1.mtu"] = NewMtu() with { Ready = Ready() },
         ["mac-changed-1"] = NewMac(),
         ["link-repaired-1"] = Repaired(),
         ["attachment-failed-1"] = new PortEvent.AttachmentFailed(4, "plumbing", "timeout", "not finished within 30 s"),
@@ -102,6 +104,12 @@ internal static class NodeEventSamples
             8472, new Vni(1), 1450, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")])
         {
             HasTunnelChecksums = true,
+        },
+        ["bridge-configured-1.direct"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 2, new InterfaceName("fabric-gw0"),
+            MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan,
+            4789, new Vni(1), 1450, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")])
+        {
+            DirectMtuBytes = 1500,
         },
         ["ofport-taken-1"] = new BridgeEvent.OfPortTaken(s_attachment, new OfPort(64), EndedRest: true),
         ["ofport-freed-1"] = new BridgeEvent.OfPortFreed(s_attachment, new OfPort(64), s_at),
@@ -167,6 +175,12 @@ internal static class NodeEventSamples
         ["policies-changed-1"] = Policies(),
         ["cluster-event-observed-1.egress"] = Egress(),
         ["egress-changed-1"] = Egress(),
+        ["cluster-event-observed-1.routing"] = Routing(),
+        ["routing-changed-1"] = Routing(),
+        ["cluster-event-observed-1.bgp-session"] = Session(),
+        ["bgp-session-changed-1"] = Session(),
+        ["cluster-event-observed-1.bgp-routes"] = Routes(),
+        ["bgp-routes-changed-1"] = Routes(),
         ["agent-joined-1"] = new AgentEvent.AgentJoined(s_agents, 4, new NodeName("node-b")),
         ["agent-unreachable-1"] = Unreachable(),
         ["agent-reachable-1"] = new AgentEvent.AgentReachable(s_agents, 6, new NodeName("node-b")),
@@ -192,6 +206,23 @@ internal static class NodeEventSamples
         Services = [IpAddress.Parse("192.0.2.80")], Source = EgressChanged.Stream(s_node), SequenceNr = 3,
     };
 
+    private static RoutingChanged Routing() => new(RoutingMode.Hybrid,
+        [
+            new PeerRoute(new NodeName("node-b"), Cidr.Parse("10.244.4.0/24"), PathKind.Direct, null),
+            new PeerRoute(new NodeName("node-c"), Cidr.Parse("10.244.5.0/24"), PathKind.Fallback, "direct probes get no reply"),
+        ],
+        [Cidr.Parse("10.244.6.0/24")]) { Source = RoutingChanged.Stream(s_node), SequenceNr = 2 };
+
+    private static BgpSessionChanged Session() =>
+        new(new BgpSession("tor", "192.0.2.1", 64_512, 4_200_000_001, BgpSession.Established, null, "up", 1, [Cidr.Parse("198.51.100.0/24")], s_at), IsRemoved: false)
+        {
+            Source = BgpEvent.Stream(s_node), SequenceNr = 1,
+        };
+
+    private static BgpRoutesChanged Routes() => new([new BgpExport(7, ["public"], [new BgpTarget("tor", ["65000:7"], 200, [65_001])])],
+        [new BgpRoute(Cidr.Parse("192.0.2.80/32"), BgpRouteKind.LoadBalancerIP, "Service default/web", 7)],
+        [new BgpWithdrawal(Cidr.Parse("192.0.2.81/32"), "Service default/old has no ready endpoint")]) { Source = BgpEvent.Stream(s_node), SequenceNr = 2 };
+
     private static AgentEvent.AgentUnreachable Unreachable() => new(s_agents, 5, new NodeName("node-b"), ["node-a", "node-c"]);
 
     private static NetworkSubnet Subnet() =>
@@ -209,6 +240,8 @@ internal static class NodeEventSamples
 
     private static PortEvent.ChainsChanged Chained() =>
         new(new ChainUse([new PodRoute(Cidr.Parse("10.8.0.0/24"), IpAddress.Parse("10.9.0.70"))], Forwards: true));
+
+    private static PortEvent.MtuChanged NewMtu() => new(1500);
 
     private static PortEvent.MacChanged NewMac() => new(MacAddress.Parse("0a:58:0a:f4:03:99"));
 

@@ -2,11 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Contracts;
 using Fabric.Datapath.Features;
-using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Tests;
 
@@ -44,26 +42,6 @@ public sealed class FlowPlanTests
         Assert.True(before == plan.For(with)[Port.Id(AttachmentOf(1))], "they were not even computed again");
         Assert.False(plan.For(state).ContainsKey(new PersistenceId("network", "blue")));
         Assert.True(before == plan.For(state)[Port.Id(AttachmentOf(1))]);
-    }
-
-    [Fact]
-    public void The_transport_decides_the_flows_of_a_peer_on_the_default_network()
-    {
-        var peer = new TunnelEvent.TunnelOpened(new NodeName("peer"), "uid", [IpAddress.Parse("172.30.0.2")], [Cidr.Parse("10.244.10.0/24")]);
-        var state = NodeState.Initial with
-        {
-            Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge }, Tunnels = NodeState.Initial.Tunnels.Add(peer.Peer, peer),
-        };
-
-        var flow = Assert.Single(new FlowPlan([], new DroppingTransport()).For(state)[Tunnel.Id(peer.Peer)]).Flow;
-
-        Assert.Equal((ulong)CauseSet.Of(Tunnel.Id(peer.Peer)).Id, flow.Cookie);
-    }
-
-    private sealed class DroppingTransport : IPeerTransport
-    {
-        public ImmutableArray<Flow> FlowsOf(NetworkParameters network, TunnelEvent.TunnelOpened peer, ulong causeSet) =>
-            [new Flow { Cookie = causeSet, Table = (byte)PipelineTable.Forward, Priority = 1, Match = Match.Any, Actions = ActionList.Drop }];
     }
 
     private static NodeState Change(NodeState state, Random random)

@@ -20,6 +20,9 @@ internal sealed class KernelState(SimulationRun run)
     /// <summary>Told when somebody has changed a host's end; the agent that runs sets it.</summary>
     public Action? Watched { get; set; }
 
+    /// <summary>Whether the host hands peers' unencapsulated packets to the bridge.</summary>
+    public bool AcceptsDirectPackets { get; set; }
+
     /// <summary>The cluster's addresses for which the machine answers now.</summary>
     public ImmutableArray<IpAddress> FloatingAddresses => run.Loop.Now < _floatingUntil ? [.. _floating] : [];
 
@@ -110,7 +113,7 @@ internal sealed class KernelState(SimulationRun run)
 
     public void Reboot(IEnumerable<Veth> foreign)
     {
-        _floating = [];
+        (_floating, AcceptsDirectPackets) = ([], false);
         foreach (var link in Links.Values)
             link.IsGone = true;
         Links.Clear();

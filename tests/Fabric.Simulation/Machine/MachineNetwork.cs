@@ -5,8 +5,18 @@ namespace Fabric.Simulation;
 /// <summary>The network by which machines reach each other at their VTEPs. The way to the cluster store is another one.</summary>
 internal sealed class MachineNetwork
 {
+    public const int MtuBytes = 1500;
+
     private readonly List<SimulatedMachine> _machines = [];
     private readonly HashSet<SimulatedMachine> _unplugged = [];
+
+    public IReadOnlyList<SimulatedMachine> Machines => _machines;
+
+    /// <summary>Machines in a subnet of their own. The router between the subnets knows the pod CIDRs.</summary>
+    public HashSet<SimulatedMachine> BehindRouter { get; } = [];
+
+    /// <summary>Machines whose packets pass only with their own source address, as in a cloud.</summary>
+    public HashSet<SimulatedMachine> SourceChecked { get; } = [];
 
     public void Add(SimulatedMachine machine) => _machines.Add(machine);
 

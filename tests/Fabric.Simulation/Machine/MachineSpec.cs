@@ -47,7 +47,7 @@ internal sealed record MachineSpec
         ServiceCidrs = [],
         NoMasqueradeCidrs = [],
         Vni = new Vni(7000),
-        MtuBytes = 1450,
+        MtuBytes = null,
         Bridge = new InterfaceName("br-fabric"),
         OvsDb = "unix:/db.sock",
         OvsRunDir = "/run",

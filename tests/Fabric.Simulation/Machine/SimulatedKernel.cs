@@ -155,6 +155,7 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
     public async Task<GatewayMade> ConfigureGatewayAsync(GatewayRequest request, CancellationToken cancellationToken)
     {
         await StepAsync("configure the gateway", machine.Faults.KernelFails);
+        _state.AcceptsDirectPackets = request.Features.Any(feature => feature.RoutesPods);
         return new GatewayMade([], []);
     }
 

@@ -51,6 +51,9 @@ internal sealed class SimulatedMachine
     /// <summary>How the agent treats the cluster's streams, from its next start on.</summary>
     public StreamRules Streams { get; set; } = StreamRules.Default;
 
+    /// <summary>A change counts from the agent's next start on.</summary>
+    public RoutingMode RoutingMode { get; set; }
+
     public MemoryJournal Disk { get; private set; } = new();
 
     /// <summary>The journal of Services. A power cut loses nothing of it.</summary>

@@ -3,6 +3,7 @@ using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Routing;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Fabric.Node.Addresses;
@@ -153,6 +154,7 @@ internal sealed class SimulatedNode : ICniExecutor
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
             .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
+            .AddSingleton<IDirectNetwork>(new SimulatedDirectNetwork(_run, Process, _machine))
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
                 new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
@@ -200,8 +202,9 @@ internal sealed class SimulatedNode : ICniExecutor
     private NodeParameters Parameters()
     {
         var vtep = IpAddress.Parse(_machine.Spec.Vtep);
-        var options = _machine.Spec.Options with { NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep] };
-        return new NodeParameters(options, _machine.Uid, [vtep], options.MtuBytes!.Value, _machine.BootId, "1.0.0")
+        var options = _machine.Spec.Options
+            with { NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep], RoutingMode = _machine.RoutingMode };
+        return new NodeParameters(options, _machine.Uid, [vtep], MachineNetwork.MtuBytes - options.OverheadBytes, _machine.BootId, "1.0.0")
         {
             Streams = _machine.Streams,
             SnapshotEvery = _machine.Spec.SnapshotEvery,

@@ -68,6 +68,8 @@ internal sealed class SimulatedSwitch : ISwitch
     }
 
     // The model has no kernel flows that a restart could keep.
+    public Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken) => Task.CompletedTask;
+
     public Task FlowsRestoredAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)

@@ -1,0 +1,70 @@
+using System.CommandLine;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric bgp [ADDRESS]</c></summary>
+internal static class BgpCommand
+{
+    private const int MaxRoutes = 50;
+
+    public static Command Make(CommonOptions common)
+    {
+        var of = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
+        var command = new StateCommand<BgpAnswer>(common, AdminPaths.Bgp, json => json.BgpAnswer,
+            (past, _, _) => Task.FromResult(BgpAnswers.Of(past.At, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
+        {
+            Select = (parsed, answer) => parsed.GetValue(of) is { } text ? Select(answer, text) : answer,
+        }.Make("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");
+        command.Add(of);
+        return command;
+    }
+
+    private static BgpAnswer Select(BgpAnswer answer, string text) => IpAddress.TryParse(text, null, out var address)
+        ? answer with
+        {
+            Routes = [.. answer.Routes.Where(route => route.Prefix.Contains(address))],
+            Sessions = [.. answer.Sessions.Select(session => session with { Learned = [.. session.Learned.Where(prefix => prefix.Contains(address))] })],
+        }
+        : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IP address: write one such as 192.0.2.10");
+
+    private static void Write(BgpAnswer answer, bool isVerbose, TextWriter output)
+    {
+        var sessions = new Table("PEER", "NEIGHBOR", "AS", "STATE", "BFD", "SENT", "LEARNED", "SINCE");
+        var sent = answer.Routes.SelectMany(route => route.Targets).CountBy(target => target.Session).ToDictionary();
+        foreach (var s in answer.Sessions)
+        {
+            sessions.Add(s.Name, s.Neighbor, s.PeerAsn is { } asn ? $"{asn}" : "external", s.State, s.Bfd,
+                $"{(s.IsEstablished ? sent.GetValueOrDefault(s.Name) : 0)}", $"{s.LearnedCount}", Words.Time(s.Since, answer.At));
+        }
+        if (answer.Sessions.IsEmpty)
+            output.Write($"{answer.Node} has no BGP sessions.\n");
+        else
+            sessions.Write(output);
+        WriteRoutes(answer, isVerbose, output);
+        foreach (var session in answer.Sessions.Where(s => !s.Learned.IsEmpty))
+            output.Write($"\nlearned from {session.Name}: {string.Join(", ", session.Learned)}\n");
+        string[] problems = [.. answer.Sessions.Where(s => s.Reason is not null).Select(s => $"{s.Name} is {s.State}: {s.Reason}"), .. answer.Conditions];
+        if (problems.Length > 0)
+            output.Write($"\n{string.Join('\n', problems)}\n");
+    }
+
+    private static void WriteRoutes(BgpAnswer answer, bool isVerbose, TextWriter output)
+    {
+        if (answer.Routes.IsEmpty)
+            return;
+        var routes = new Table("PREFIX", "KIND", "OBJECT", "TO", "ATTRIBUTES");
+        foreach (var route in answer.Routes.Take(isVerbose ? int.MaxValue : MaxRoutes))
+        {
+            if (route.Targets.IsEmpty)
+                routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, "kernel table", null);
+            foreach (var same in route.Targets.GroupBy(target => target.Attributes(), target => target.Session))
+                routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, Words.List(same), same.Key.Length > 0 ? same.Key : null);
+        }
+        output.Write('\n');
+        routes.Write(output);
+        if (!isVerbose && answer.Routes.Length > MaxRoutes)
+            output.Write($"and {answer.Routes.Length - MaxRoutes} more; --verbose shows all\n");
+    }
+}

@@ -1,0 +1,26 @@
+using Fabric.Linux.Nftables;
+
+namespace Fabric.Datapath.Drivers;
+
+/// <summary>The nft tables that features keep beside the node's own.</summary>
+public sealed class OwnedTables : IDisposable
+{
+    private readonly Dictionary<string, OwnedTable> _tables = new(StringComparer.Ordinal);
+
+    /// <param name="table">FAMILY NAME</param>
+    /// <param name="text">What replaces the table, as nft commands.</param>
+    /// <returns>False if the table was like this already.</returns>
+    /// <exception cref="NftablesException">nft refuses the text; the table stays as it was.</exception>
+    public bool Write(string table, string text) => Of(table).Write(text);
+
+    /// <returns>False if there was no such table.</returns>
+    public bool Delete(string table) => Of(table).Delete();
+
+    public void Dispose()
+    {
+        foreach (var table in _tables.Values)
+            table.Dispose();
+    }
+
+    private OwnedTable Of(string table) => _tables.TryGetValue(table, out var known) ? known : _tables[table] = new OwnedTable(table);
+}

@@ -1,0 +1,34 @@
+using System.Net.Sockets;
+using Fabric.Datapath.Drivers;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>The subnets that this node reaches without a router, as the main table has them now.</summary>
+internal sealed class ConnectedSubnets(RouteNetlink host)
+{
+    // An IPv4 route through an IPv6 next hop has no gateway of its own family, so only its scope tells.
+    private readonly (Cidr Subnet, int LinkIndex)[] _subnets =
+    [
+        .. host.ListRoutes(AddressFamily.InterNetwork).Where(route => route.Scope == AddressScope.Link).Concat(host.ListRoutes(AddressFamily.InterNetworkV6))
+            .Where(route => route is { Kind: RouteKind.Unicast, Gateway: null, LinkIndex: not 0, Destination.PrefixLength: > 0 })
+            .OrderByDescending(route => route.Destination.PrefixLength).ThenBy(route => route.Metric ?? 0)
+            .Select(route => (GatewayPlan.DestinationOf(route), route.LinkIndex)),
+    ];
+
+    /// <summary>The peer's VTEP; if that is of the other IP family, another of its addresses on the VTEP's link.</summary>
+    /// <returns>Null if a router is between the nodes.</returns>
+    public ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
+    {
+        ConnectedAddress[] vteps = [.. peer.Vteps.Select(Find).OfType<ConnectedAddress>()];
+        return peer.Vteps.Any(vtep => vtep.IsV6 == isV6)
+            ? vteps.FirstOrDefault(hop => hop.Address.IsV6 == isV6)
+            : (peer.Addresses ?? []).Where(address => address.IsV6 == isV6).Select(Find).FirstOrDefault(hop => vteps.Any(v => v.LinkIndex == hop?.LinkIndex));
+    }
+
+    private ConnectedAddress? Find(IpAddress address) =>
+        _subnets.Where(s => s.Subnet.Contains(address)).Select(s => new ConnectedAddress(address, s.LinkIndex)).FirstOrDefault();
+}
+
+internal sealed record ConnectedAddress(IpAddress Address, int LinkIndex);

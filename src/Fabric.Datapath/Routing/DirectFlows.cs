@@ -1,0 +1,62 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>The flows for packets between nodes that travel without encapsulation.</summary>
+/// <remarks>
+/// They cross the gateway port with the source <see cref="RoutingMacs.Direct"/>, and the host only routes them. They have the source class of the tunnel, so
+/// policies, Services and conntrack can't tell the two paths apart, and a connection can change its path at any packet.
+/// </remarks>
+public static class DirectFlows
+{
+    private const byte EchoReply = 0, EchoReplyV6 = 129;
+
+    /// <summary>What all peers need together.</summary>
+    public static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
+    {
+        ArgumentNullException.ThrowIfNull(network);
+        var (gateway, cookie) = (network.Gateway!, new Cookie(FlowKind.Routing, causeSet));
+        yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
+        // A probe must test both directions, so a reply through the tunnel does not count.
+        foreach (var own in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
+        {
+            var tunneled = Match.Any.From(network.TunnelPort).OfNetwork(network).To(own);
+            yield return Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TunneledProbe,
+                own.IsV6 ? tunneled.Icmp6().IcmpV6Type(EchoReplyV6) : tunneled.Icmp().IcmpType(EchoReply));
+        }
+        // The host's own packets enter and leave by the same port.
+        yield return Flow(cookie, PipelineTable.Output, FlowPriority.Output.DirectOfHost,
+            Match.Any.From(gateway.Port).Reg(RegisterLayout.OutPort, gateway.Port.Value).Reg(RegisterLayout.Direct, 1), FlowAction.ToInPort);
+    }
+
+    /// <summary>Accepts direct packets from one of a peer's pod CIDRs.</summary>
+    public static Flow From(NetworkParameters network, Cidr peerCidr, ulong causeSet)
+    {
+        ArgumentNullException.ThrowIfNull(network);
+        return Flow(new Cookie(FlowKind.Routing, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Direct,
+            FromUnderlay(network.Gateway!).From(peerCidr),
+            [FlowAction.Load(RegisterLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
+    }
+
+    /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside to an egress IP have other sources, and stay in the tunnel.</summary>
+    public static Flow To(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
+        Send(network, Match.Any.From(ownCidr).To(peerCidr), causeSet);
+
+    /// <summary>Sends only probes and their replies directly. No other packet goes from one gateway address to another.</summary>
+    public static Flow ProbesTo(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
+        Send(network, Match.Any.From(GatewayEndpoint.GatewayOf(ownCidr)).To(GatewayEndpoint.GatewayOf(peerCidr)), causeSet);
+
+    private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
+    {
+        ArgumentNullException.ThrowIfNull(network);
+        return Flow(new Cookie(FlowKind.Routing, causeSet), PipelineTable.Forward, FlowPriority.Forward.DirectPeer, match.OfNetwork(network),
+            FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Direct.Bits), FlowAction.SetField(OxmField.EthDst, network.Gateway!.Mac.Bits),
+            FlowAction.Load(RegisterLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
+    }
+
+    private static Match FromUnderlay(GatewayEndpoint gateway) => Match.Any.From(gateway.Port).EthSrc(RoutingMacs.Direct.ToEthAddr());
+}

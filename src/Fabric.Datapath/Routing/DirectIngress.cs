@@ -1,0 +1,46 @@
+using System.Globalization;
+using System.Text;
+using Fabric.Entities;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>The nftables table that takes peers' direct packets from the node's interfaces to the bridge.</summary>
+/// <remarks>
+/// Routing could not do that. It delivers packets for the gateway's own addresses to the host, although they may be replies that the bridge must translate.
+/// </remarks>
+internal static class DirectIngress
+{
+    public const string Table = "netdev fabric-direct";
+
+    /// <summary>The interfaces that may lead to peers. An unnumbered uplink has only a link-local address.</summary>
+    public static IEnumerable<string> DevicesOf(RouteNetlink host)
+    {
+        var addressed = host.ListAddresses().Select(address => address.LinkIndex).ToHashSet();
+        return host.ListLinks()
+            .Where(link => addressed.Contains(link.Index) && (link.Flags & LinkFlags.Loopback) == 0 && link.Name != GatewayShape.Device.Value)
+            .Where(link => !LinkAlias.TryParse(link.Alias, out _) && link.Name.AsSpan().IndexOfAny("\"*\\") < 0)
+            .Select(link => link.Name).Order(StringComparer.Ordinal);
+    }
+
+    /// <summary>A packet passes only on an interface that routes to its source (strict reverse path forwarding, RFC 3704).</summary>
+    public static string Render(BridgeEvent.BridgeConfigured bridge, IEnumerable<string> devices)
+    {
+        var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n    chain direct {{\n");
+        foreach (var own in bridge.PodCidrs)
+        {
+            var (family, cluster) = (DirectRules.FamilyOf(own), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == own.IsV6)));
+            text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {own} {family} saddr {{ {cluster} }}")
+                .Append(CultureInfo.InvariantCulture, $" meta mark set 0x{DirectRoutes.DirectMark:x} fib saddr . mark . iif oif exists meta mark set 0")
+                .Append(CultureInfo.InvariantCulture, $" ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n");
+        }
+        text.Append("    }\n");
+        foreach (var (index, device) in devices.Index())
+        {
+            text.Append(CultureInfo.InvariantCulture,
+                $"    chain ingress{index} {{\n        type filter hook ingress device \"{device}\" priority 0; policy accept;\n        jump direct\n    }}\n");
+        }
+        return text.Append("}\n").ToString();
+    }
+}

@@ -1,0 +1,122 @@
+using System.Net.Sockets;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>The routing rules and tables of direct routing.</summary>
+/// <remarks>
+/// All packets to pods go into the bridge, except those that come out of it with <see cref="DirectMark"/>. These take a peer's address as their next hop,
+/// or else the main table. So the main table has only the underlay's own routes, and nothing is copied from it that could go stale.
+/// </remarks>
+public static class DirectRoutes
+{
+    public const uint DirectMark = 0xFAB3_0001, OversizeMark = 0xFAB3_0002;
+
+    private const uint NeighborTable = 0xFAB0_0001, OversizeTable = 0xFAB0_0002, BridgeTable = 0xFAB0_0003;
+
+    /// <summary>Before the rule of egress IPs.</summary>
+    private const uint FirstPriority = 6_414;
+
+    /// <summary>RTPROT_KERNEL (linux/rtnetlink.h). systemd-networkd deletes all other rules that it has not made.</summary>
+    private const byte Kernel = 2;
+
+    private static readonly uint[] s_tables = [NeighborTable, OversizeTable, BridgeTable];
+
+    /// <returns>A sentence for each change.</returns>
+    /// <exception cref="Linux.Netlink.NetlinkException">The kernel refuses.</exception>
+    public static IReadOnlyList<string> Remove(RouteNetlink host)
+    {
+        ArgumentNullException.ThrowIfNull(host);
+        var rules = OwnRules(host);
+        foreach (var family in rules.Select(rule => rule.Family).Distinct())
+        {
+            foreach (var table in s_tables)
+                Fill(host, family, table, []);
+        }
+        foreach (var rule in rules)
+            host.DeleteRule(rule);
+        return rules.Count == 0 ? [] : ["routing rules for direct routing removed"];
+    }
+
+    internal static List<string> Reconcile(RouteNetlink host, RoutingHostSetup setup)
+    {
+        var (bridge, changes) = (setup.Bridge!, new List<string>());
+        var gateway = host.FindLink(bridge.Gateway.Value)!.Index;
+        var rules = OwnRules(host);
+        foreach (var own in bridge.PodCidrs)
+        {
+            var family = own.Network.NetFamily;
+            var changed = Fill(host, family, BridgeTable, ToBridge(setup, own, gateway))
+                + Fill(host, family, OversizeTable, [ToFragments(host, own, gateway, bridge.MtuBytes)])
+                + Fill(host, family, NeighborTable, ToNeighbors(host, setup.Peers.Values, own.IsV6));
+            foreach (var missing in RulesOf(family).Except(rules))
+            {
+                host.AddRule(missing);
+                changed++;
+            }
+            if (changed > 0)
+                changes.Add($"{changed} {own.Network.Family} routes and rules for direct routing changed");
+        }
+        return changes;
+    }
+
+    private static MarkRule[] RulesOf(AddressFamily family) =>
+    [
+        new(family, FirstPriority, DirectMark, NeighborTable) { Protocol = Kernel },
+        new(family, FirstPriority + 1, OversizeMark, OversizeTable) { Protocol = Kernel },
+        new(family, FirstPriority + 2, DirectMark, BridgeTable) { Protocol = Kernel, IsInverted = true },
+    ];
+
+    private static List<MarkRule> OwnRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
+
+    /// <summary>The host can't know the endpoint that the bridge will choose for a Service, so these routes have the tunnel's limit too.</summary>
+    private static IEnumerable<Route> ToBridge(RoutingHostSetup setup, Cidr own, int gateway)
+    {
+        var bridge = setup.Bridge!;
+        var services = setup is { ServesHost: true, HostMtuBytes: not null } ? GatewayShape.ServiceDestinations(bridge.ServiceCidrs ?? []) : [];
+        return GatewayShape.Routes([own], [.. bridge.ClusterCidrs.Concat(services).Append(own).Distinct()]).Select(route => new Route
+        {
+            Destination = GatewayDevice.ToNetwork(route.Destination), Gateway = route.NextHop.ToNet(), OnLink = true, LinkIndex = gateway,
+            Source = route.Source.ToNet(), MtuBytes = route.Destination == own ? null : setup.HostMtuBytes,
+        });
+    }
+
+    private static Route ToFragments(RouteNetlink host, Cidr own, int gateway, int mtuBytes)
+    {
+        var nextHop = IpAddress.Parse(own.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToNet();
+        var neighbor = new Neighbour { LinkIndex = gateway, Address = nextHop, Mac = RoutingMacs.Oversize.ToPhysical(), State = NeighbourStates.Permanent };
+        if (!host.ListNeighbours(nextHop.AddressFamily, gateway)
+            .Any(n => n.Address.Equals(nextHop) && n.State == neighbor.State && Equals(n.Mac, neighbor.Mac)))
+            host.ReplaceNeighbour(neighbor);
+        var everything = GatewayDevice.ToNetwork(new Cidr(own.Network, 0));
+        return new Route { Destination = everything, Gateway = nextHop, OnLink = true, LinkIndex = gateway, MtuBytes = mtuBytes };
+    }
+
+    private static IEnumerable<Route> ToNeighbors(RouteNetlink host, IEnumerable<TunnelEvent.TunnelOpened> peers, bool isV6)
+    {
+        var subnets = new ConnectedSubnets(host);
+        return
+            from peer in peers
+            let hop = peer.Key is null ? subnets.NextHopTo(peer, isV6) : null
+            where hop is not null
+            from cidr in peer.PodCidrs
+            where cidr.IsV6 == isV6
+            select new Route { Destination = GatewayDevice.ToNetwork(cidr), Gateway = hop.Address.ToNet(), LinkIndex = hop.LinkIndex };
+    }
+
+    /// <returns>The number of changes.</returns>
+    private static int Fill(RouteNetlink host, AddressFamily family, uint table, IEnumerable<Route> routes)
+    {
+        var wanted = routes.Select(route => route with { Table = table }).DistinctBy(route => route.Destination).ToDictionary(route => route.Destination);
+        var present = host.ListRoutes(family, table);
+        Route[] gone = [.. present.Where(route => !wanted.ContainsKey(route.Destination))];
+        Route[] missing = [.. wanted.Values.Except(present.Select(route => route with { Scope = null, Metric = null }))];
+        Array.ForEach(missing, host.ReplaceRoute);
+        foreach (var route in gone)
+            host.DeleteRoute(route);
+        return gone.Length + missing.Length;
+    }
+}

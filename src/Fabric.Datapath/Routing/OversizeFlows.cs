@@ -1,0 +1,39 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>Path MTU discovery for pods whose MTU is larger than the tunnel's.</summary>
+/// <remarks>
+/// A packet that does not fit goes to the host, which routes it back with the tunnel's MTU. So the kernel sends the ICMP error or makes the fragments, also
+/// while the agent is down.
+/// </remarks>
+public static class OversizeFlows
+{
+    private const int EthernetHeaderBytes = 14;
+
+    public static IEnumerable<Flow> For(NetworkParameters network, int tunnelMtuBytes, ulong causeSet)
+    {
+        ArgumentNullException.ThrowIfNull(network);
+        var (gateway, cookie) = (network.Gateway!, new Cookie(FlowKind.Routing, causeSet));
+        // Conntrack and policies have seen the whole packet already.
+        yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.Refragmented,
+            Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
+            [FlowAction.Load(RegisterLayout.Refragmented, 1), .. Enter(network, PacketSource.Pod, PipelineTable.Forward)]);
+        yield return Flow(cookie, PipelineTable.Output, FlowPriority.Output.SizeCheck,
+            Match.Any.OfSource(PacketSource.Pod).Reg(RegisterLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).OfNetwork(network),
+            new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RegisterLayout.Oversize),
+            FlowAction.Resubmit((byte)PipelineTable.TunnelMtu));
+        yield return ToHost(FlowPriority.TunnelMtu.Oversize, Match.Any.Reg(RegisterLayout.Oversize, 1));
+        // This datapath checks each fragment by itself, and the host can't reassemble a datagram without its short last one.
+        foreach (var isV6 in network.IsUserspace ? gateway.PodCidrs.Select(cidr => cidr.IsV6).Distinct().Order().ToArray() : [])
+            yield return ToHost(FlowPriority.TunnelMtu.Fragment, Family(isV6).IpFrag(IpFragment.Yes));
+        yield return Flow(cookie, PipelineTable.TunnelMtu, FlowPriority.Default, Match.Any, FlowAction.Output(RegisterLayout.OutPort));
+
+        Flow ToHost(ushort priority, Match match) => Flow(cookie, PipelineTable.TunnelMtu, priority, match,
+            FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Oversize.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
+            FlowAction.Output(new Ovs.OpenFlow.OfPort(gateway.Port.Value)));
+    }
+}

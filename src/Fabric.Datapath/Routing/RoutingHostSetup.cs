@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.Linux.Nftables;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>Has the host carry direct packets between the gateway device and the underlay.</summary>
+/// <param name="Bridge">Null on a node that only tunnels.</param>
+/// <param name="HostMtuBytes">The limit for packets that the host sends into the bridge, while some of them may take a tunnel; else null.</param>
+/// <param name="ServesHost">Whether the host sends its connections to Services into the bridge.</param>
+internal sealed record RoutingHostSetup(
+    BridgeEvent.BridgeConfigured? Bridge, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> Peers, int? HostMtuBytes, bool ServesHost) : IHostSetup
+{
+    private static readonly RoutingHostSetup s_off = new(null, NodeState.Initial.Tunnels, null, false);
+
+    public bool RoutesPods => Bridge is not null;
+
+    public static HostFeature Feature()
+    {
+        // Every change of the state asks, and a cluster may have thousands of peers.
+        (object? Routing, object? Tunnels, bool AreAllDirect) seen = default;
+        return state =>
+        {
+            if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge)
+                return s_off;
+            if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels))
+                seen = (state.Routing, state.Tunnels, state.Tunnels.Values.All(t => t.PodCidrs.All(cidr => state.Routing.IsDirect(t.Peer, cidr))));
+            var fits = directMtu == bridge.MtuBytes || seen.AreAllDirect && state.Egress.IsEmpty;
+            return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.Services.Scope == ServiceScope.All);
+        };
+    }
+
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) =>
+        Bridge is null ? spec : spec with { Extensions = [.. spec.Extensions, new DirectRules(Bridge, HostMtuBytes)] };
+
+    public void Apply(HostNetwork host, IHostSetup? before)
+    {
+        if (Bridge is null)
+        {
+            if (before is not RoutingHostSetup { Bridge: null })
+                Remove(host);
+            return;
+        }
+        // The host's own packets to peers come back from the bridge with a local source address.
+        host.Settings.Set($"net/ipv4/conf/{Bridge.Gateway}/accept_local", "1", host.Changes);
+        host.Changes.AddRange(DirectRoutes.Reconcile(host.Netlink, this));
+        if (host.Tables.Write(DirectIngress.Table, DirectIngress.Render(Bridge, DirectIngress.DevicesOf(host.Netlink))))
+            host.Changes.Add($"nft table {DirectIngress.Table} replaced");
+    }
+
+    private static void Remove(HostNetwork host)
+    {
+        if (host.Tables.Delete(DirectIngress.Table))
+            host.Changes.Add($"nft table {DirectIngress.Table} removed");
+        host.Changes.AddRange(DirectRoutes.Remove(host.Netlink));
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Reconcile.FlowPlan;
+
+namespace Fabric.Datapath.Routing;
+
+/// <summary>The flows of direct routing: two for each pod CIDR of a peer. A node that only tunnels has none.</summary>
+/// <remarks>Not thread-safe; lives on the event loop.</remarks>
+internal sealed class RoutingPlan : IFlowSource
+{
+    private const string PeerKind = "direct-path";
+
+    private readonly Dictionary<NodeName, (TunnelEvent.TunnelOpened Tunnel, RoutingMode Mode, Cidr[] Direct)> _peers = [];
+    private (object Routing, object Tunnels)? _seen;
+    private NetworkParameters? _network;
+
+    public static CauseRule Causes { get; } =
+        new(RoutingChanged.StreamKind, [PeerKind], (e, _) => e is RoutingChanged change ? change.Paths.Select(path => OwnerOf(path.Peer)) : []);
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters)
+    {
+        (_network, _seen) = (network, null);
+        _peers.Clear();
+    }
+
+    public Plan Update(Plan plan, NodeState state)
+    {
+        if (state is not { Bridge.Configured: { DirectMtuBytes: { } directMtu } bridge, Agent.Node: var node }
+            || _seen is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
+            return plan;
+        var (builder, stream) = (plan.ToBuilder(), RoutingChanged.Stream(node));
+        var cause = CauseOf(stream);
+        if (_seen is null)
+        {
+            builder[stream] =
+                Planned([.. DirectFlows.For(_network!, cause), .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, cause) : []]);
+        }
+        foreach (var gone in _peers.Keys.Where(peer => state.Tunnels.GetValueOrDefault(peer) is not { Key: null }).ToList())
+        {
+            _peers.Remove(gone);
+            builder.Remove(OwnerOf(gone));
+        }
+        // A tunnel with a key of its own leads to another plugin's node.
+        foreach (var tunnel in state.Tunnels.Values.Where(t => t.Key is null))
+            PlanPeer(builder, tunnel, state.Routing, cause);
+        _seen = (state.Routing, state.Tunnels);
+        return builder.ToImmutable();
+    }
+
+    private static PersistenceId OwnerOf(NodeName peer) => new(PeerKind, peer.Value);
+
+    private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
+
+    private void PlanPeer(Plan.Builder plan, TunnelEvent.TunnelOpened tunnel, RoutingState routing, ulong cause)
+    {
+        Cidr[] direct = [.. tunnel.PodCidrs.Where(cidr => routing.IsDirect(tunnel.Peer, cidr))];
+        if (_peers.TryGetValue(tunnel.Peer, out var known) && ReferenceEquals(known.Tunnel, tunnel) && known.Mode == routing.Mode
+            && known.Direct.SequenceEqual(direct))
+            return;
+        _peers[tunnel.Peer] = (tunnel, routing.Mode, direct);
+        var network = _network!;
+        // A node that returns to tunnels still accepts direct packets. It replies to probes through the tunnel, so its peers return too.
+        var sending =
+            from peer in tunnel.PodCidrs
+            from own in network.Gateway!.PodCidrs
+            where own.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
+            select direct.Contains(peer) ? DirectFlows.To(network, own, peer, cause) : DirectFlows.ProbesTo(network, own, peer, cause);
+        plan[OwnerOf(tunnel.Peer)] = Planned([.. tunnel.PodCidrs.Select(cidr => DirectFlows.From(network, cidr, cause)), .. sending]);
+    }
+}

@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Messages;
+
+namespace Fabric.Entities;
+
+/// <summary>This node's BGP sessions and advertised routes: the fold over its <see cref="BgpEvent"/>.</summary>
+/// <param name="Sessions">By their names.</param>
+/// <param name="Exports">By their tags. One that no route uses any more stays until another is added.</param>
+public sealed record BgpState(
+    ImmutableSortedDictionary<string, BgpSession> Sessions, ImmutableSortedDictionary<Cidr, BgpRoute> Routes,
+    ImmutableSortedDictionary<uint, BgpExport> Exports)
+    : IStateSlice
+{
+    public static BgpState Empty { get; } = new(
+        ImmutableSortedDictionary<string, BgpSession>.Empty, ImmutableSortedDictionary<Cidr, BgpRoute>.Empty, ImmutableSortedDictionary<uint, BgpExport>.Empty);
+
+    // The order is ordinal after reading a snapshot too.
+    public ImmutableSortedDictionary<string, BgpSession> Sessions { get; init; } = Sessions.WithComparers(StringComparer.Ordinal);
+
+    [JsonIgnore]
+    public bool IsEmpty => Sessions.IsEmpty && Routes.IsEmpty;
+
+    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("bgp", BgpStateJson.Default.BgpState);
+
+    IStateSlice IStateSlice.Apply(IEvent e) => e switch
+    {
+        BgpSessionChanged { IsRemoved: true, Session.Name: var name } => this with { Sessions = Sessions.Remove(name) },
+        BgpSessionChanged { Session: var session } => this with { Sessions = Sessions.SetItem(session.Name, session) },
+        BgpRoutesChanged change => Apply(change),
+        _ => this,
+    };
+
+    private BgpState Apply(BgpRoutesChanged change)
+    {
+        var routes = Routes.RemoveRange(change.Withdrawn.Select(w => w.Prefix))
+            .SetItems(change.Advertised.Select(route => KeyValuePair.Create(route.Prefix, route)));
+        var kept = change.Exports.IsEmpty ? Exports : Exports.RemoveRange(Exports.Keys.Except(routes.Values.Select(route => route.Export)));
+        return this with { Routes = routes, Exports = kept.SetItems(change.Exports.Select(export => KeyValuePair.Create(export.Tag, export))) };
+    }
+}
+
+public static class BgpStateSlice
+{
+    extension(NodeState state)
+    {
+        public BgpState Bgp => state.Slice<BgpState>();
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(BgpState))]
+internal sealed partial class BgpStateJson : JsonSerializerContext;

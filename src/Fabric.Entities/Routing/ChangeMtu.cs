@@ -1,0 +1,10 @@
+using Fabric.Messages;
+
+namespace Fabric.Entities;
+
+/// <summary>Gives a ready attachment another MTU.</summary>
+public sealed record ChangeMtu(int Attempt, int MtuBytes) : Port.Command.Amend(Attempt)
+{
+    public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
+        ready.Request!.MtuBytes == MtuBytes ? null : new PortEvent.MtuChanged(MtuBytes) { Ready = ready.Ready };
+}

@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Messages;
+
+namespace Fabric.Entities;
+
+/// <summary>Which peers this node reaches without encapsulation: the fold over its <see cref="RoutingChanged"/>.</summary>
+/// <param name="Paths">By the peers' pod CIDRs. A CIDR that is missing has not been probed yet, and is tunneled.</param>
+public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Cidr, PeerRoute> Paths) : IStateSlice
+{
+    public static RoutingState Empty { get; } = new(RoutingMode.Tunnel, ImmutableSortedDictionary<Cidr, PeerRoute>.Empty);
+
+    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("routing", RoutingStateJson.Default.RoutingState);
+
+    IStateSlice IStateSlice.Apply(IEvent e) => e is RoutingChanged change
+        ? new RoutingState(change.Mode, Paths.RemoveRange(change.RemovedPaths).SetItems(change.Paths.Select(p => KeyValuePair.Create(p.PodCidr, p))))
+        : this;
+
+    /// <summary>A CIDR that has passed to another node does not inherit the path.</summary>
+    public PeerRoute? PathTo(NodeName peer, Cidr podCidr) => Paths.GetValueOrDefault(podCidr) is { } path && path.Peer == peer ? path : null;
+
+    public bool IsDirect(NodeName peer, Cidr podCidr) => PathTo(peer, podCidr)?.Kind == PathKind.Direct;
+}
+
+public static class RoutingStateSlice
+{
+    extension(NodeState state)
+    {
+        public RoutingState Routing => state.Slice<RoutingState>();
+    }
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(RoutingState))]
+internal sealed partial class RoutingStateJson : JsonSerializerContext;

@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+public static class BgpAnswers
+{
+    public static BgpAnswer Of(StateAt at, ImmutableArray<string> conditions)
+    {
+        ArgumentNullException.ThrowIfNull(at);
+        var bgp = at.State.Bgp;
+        return new BgpAnswer(at.At, at.Node, [.. bgp.Sessions.Values],
+        [
+            .. from route in bgp.Routes.Values
+               let export = bgp.Exports.GetValueOrDefault(route.Export)
+               select new BgpRouteEntry(route.Prefix, route.Kind, route.Because, export?.Advertisements ?? [], export?.Targets ?? []),
+        ], conditions, at.AsOf);
+    }
+}

@@ -1,0 +1,24 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Direct routing in <c>why</c> and <c>diff</c>.</summary>
+internal sealed class RoutingHistory : IFlowOwner, IDiffSource
+{
+    public FlowKind Kind => FlowKind.Routing;
+
+    public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [RoutingChanged.Stream(node)];
+
+    public string? Describe(PersistenceId owner) => owner.Kind == RoutingChanged.StreamKind ? "direct routing" : null;
+
+    public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
+
+    public IEnumerable<StateItem> Items(NodeState state, NodeName node) => state.Routing.Paths.Values.Select(path => new StateItem(
+        "path", $"{path.PodCidr}", $"to {path.PodCidr} of {path.Peer}", [("path", Names.Of(path.Kind)), ("because", path.Reason ?? "")],
+        new ToldBy(ClusterObserver.Id(RoutingChanged.Stream(node)), $"{path.PodCidr}")));
+
+    public bool? IsAbout(IEvent e, string subject) =>
+        e is RoutingChanged change ? change.Paths.Select(path => path.PodCidr).Concat(change.RemovedPaths).Any(cidr => $"{cidr}" == subject) : null;
+}

@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>What this node's BGP speaker has been told, and what it has reported. No event has a password.</summary>
+public abstract record BgpEvent : FeatureEvent
+{
+    public const string StreamKind = "node-bgp";
+
+    public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
+}
+
+/// <summary>A session is new, has another state or other learned routes, or is gone.</summary>
+public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : BgpEvent
+{
+    public const string Manifest = "bgp-session-changed/1";
+
+    public override string Summarize() => $"the BGP session with {Session} is " + (IsRemoved ? "removed"
+        : $"{Session.State}{(Session.Reason is { } reason ? $": {reason}" : "")}{(Session.LearnedCount > 0 ? $", routes learned: {Session.LearnedCount}" : "")}");
+}
+
+/// <param name="Exports">Those that the routes are the first to use.</param>
+/// <param name="Advertised">New routes, and changed ones.</param>
+public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, ImmutableArray<BgpRoute> Advertised, ImmutableArray<BgpWithdrawal> Withdrawn)
+    : BgpEvent
+{
+    public const string Manifest = "bgp-routes-changed/1";
+
+    public override string Summarize() => string.Join("; ", (string[])
+    [
+        .. Advertised.IsEmpty ? [] : (string[])[$"BGP advertises {Some(Advertised, ", ")}"],
+        .. Withdrawn.IsEmpty ? [] : (string[])[$"BGP withdraws {Some(Withdrawn, ", ")}"],
+    ]);
+}
+
+/// <param name="Name">Its BGPPeer's.</param>
+/// <param name="Neighbor">The router's address, or the interface of an unnumbered session.</param>
+/// <param name="PeerAsn">Null: any other than the local one.</param>
+/// <param name="State">Established or Down; Unknown while the speaker does not answer.</param>
+/// <param name="Reason">Why it is not established.</param>
+/// <param name="Bfd">up, down or init; null without BFD.</param>
+/// <param name="Learned">The first <see cref="MaxLearned"/> of the routes that the node has accepted.</param>
+public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uint LocalAsn, string State, string? Reason, string? Bfd,
+    int LearnedCount, ImmutableArray<Cidr> Learned, DateTimeOffset Since)
+{
+    public const string Established = "Established", Unknown = "Unknown";
+
+    public const int MaxLearned = 100;
+
+    [JsonIgnore]
+    public bool IsEstablished => State == Established;
+
+    public override string ToString() => $"{Name} ({Neighbor}{(PeerAsn is { } asn ? $", AS {asn}" : "")})";
+}
+
+/// <param name="Because">The object whose address it is, such as <c>Service shop/web</c>.</param>
+/// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
+public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, string Because, uint Export)
+{
+    public override string ToString() => $"{Prefix} of {Because}";
+}
+
+public sealed record BgpWithdrawal(Cidr Prefix, string Because)
+{
+    public override string ToString() => $"{Prefix} ({Because})";
+}
+
+/// <summary>Which routers get a route, and with which attributes. Many routes share one.</summary>
+/// <param name="Tag">A hash of the rest.</param>
+/// <param name="Advertisements">The names of the BGPAdvertisements that select the route.</param>
+/// <param name="Targets">Empty if the host's own routing daemon takes the route from a kernel table.</param>
+public sealed record BgpExport(uint Tag, ImmutableArray<string> Advertisements, ImmutableArray<BgpTarget> Targets);
+
+/// <param name="Session">The <see cref="BgpSession.Name"/>.</param>
+/// <param name="Communities">Standard ones as <c>A:B</c>, large ones as <c>A:B:C</c>.</param>
+/// <param name="Prepend">The AS numbers that are put in front of the path.</param>
+public sealed record BgpTarget(string Session, ImmutableArray<string> Communities, uint? LocalPreference, ImmutableArray<uint> Prepend)
+{
+    /// <summary>The attributes for people; empty if there are none.</summary>
+    public string Attributes() => string.Join(", ", ((string?[])
+    [
+        Communities.IsEmpty ? null : $"communities {string.Join(' ', Communities)}",
+        LocalPreference is { } preference ? $"local preference {preference}" : null,
+        Prepend.IsEmpty ? null : $"prepend {string.Join(' ', Prepend)}",
+    ]).OfType<string>());
+}
+
+/// <summary>The names are those of a BGPAdvertisement's <c>spec.advertise</c>.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<BgpRouteKind>))]
+public enum BgpRouteKind
+{
+    PodCIDR,
+    LoadBalancerIP,
+    ExternalIP,
+    ClusterIP,
+    EgressIP,
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(BgpSessionChanged))]
+[JsonSerializable(typeof(BgpRoutesChanged))]
+public sealed partial class BgpJson : JsonSerializerContext;

@@ -1,0 +1,27 @@
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>A change of a feature's slice of the node's state.</summary>
+public abstract record FeatureEvent : IObservedEvent
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public PersistenceId Source { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long SequenceNr { get; init; }
+
+    string IObservedEvent.Description => Summarize();
+
+    public string Describe() => $"{Source} #{SequenceNr}: {Summarize()}";
+
+    /// <inheritdoc cref="IObservedEvent.Description"/>
+    public abstract string Summarize();
+
+    /// <summary>Lists the first few items, because one event may have hundreds.</summary>
+    protected static string Some<T>(IReadOnlyCollection<T> items, string separator)
+    {
+        const int MaxNamed = 5;
+        return string.Join(separator, items.Take(MaxNamed)) + (items.Count > MaxNamed ? $" and {items.Count - MaxNamed} more" : "");
+    }
+}

@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>A change of the paths from this node to other nodes' pods on the default network.</summary>
+/// <param name="Mode">The node's mode from now on.</param>
+/// <param name="Paths">New and changed paths.</param>
+/// <param name="RemovedPaths">Pod CIDRs that are gone, or are tunneled because the mode says so.</param>
+public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> Paths, ImmutableArray<Cidr> RemovedPaths) : FeatureEvent, IInterningEvent
+{
+    public const string Manifest = "routing-changed/1";
+
+    public const string StreamKind = "node-routing";
+
+    [JsonIgnore]
+    public ImmutableArray<(long Id, string Text)> Texts => [(CauseSet.Of(Source).Id, CauseSet.Of(Source).Text)];
+
+    public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
+
+    public override string Summarize() => !Paths.IsEmpty ? Some(Paths, "; ")
+        : $"routing mode {Names.Of(Mode)}{(RemovedPaths.IsEmpty ? "" : $", no direct path to {Some(RemovedPaths, ", ")}")}";
+}
+
+/// <summary>The path to one pod CIDR of a peer.</summary>
+/// <param name="Reason">Why it is not direct; null if it is.</param>
+public sealed record PeerRoute(NodeName Peer, Cidr PodCidr, PathKind Kind, string? Reason)
+{
+    public override string ToString() =>
+        $"{PodCidr} of node {Peer} is {(Kind == PathKind.Direct ? "routed directly" : $"tunneled: {Reason}")}";
+}
+
+/// <summary>Which peers a node tries to reach without encapsulation.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<RoutingMode>))]
+public enum RoutingMode
+{
+    /// <summary>None.</summary>
+    [JsonStringEnumMemberName("tunnel")]
+    Tunnel,
+
+    /// <summary>Those in its own subnet.</summary>
+    [JsonStringEnumMemberName("hybrid")]
+    Hybrid,
+
+    /// <summary>All. The underlay routes the pod CIDRs between subnets.</summary>
+    [JsonStringEnumMemberName("native")]
+    Native,
+}
+
+[JsonConverter(typeof(JsonStringEnumConverter<PathKind>))]
+public enum PathKind
+{
+    /// <summary>Encapsulated, as the mode intends.</summary>
+    [JsonStringEnumMemberName("tunnel")]
+    Tunnel,
+
+    [JsonStringEnumMemberName("direct")]
+    Direct,
+
+    /// <summary>Encapsulated, because the direct path does not work.</summary>
+    [JsonStringEnumMemberName("fallback")]
+    Fallback,
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(RoutingChanged))]
+public sealed partial class RoutingJson : JsonSerializerContext;

@@ -1,0 +1,40 @@
+using Fabric.Datapath;
+using Fabric.Linux;
+using Fabric.Linux.Netlink;
+using Fabric.Node.Base;
+using Fabric.Node.Bgp.Frr;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>Withdraws what an agent with other BGP options has left. A node that has never advertised a route costs nothing.</summary>
+internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimeProvider time, AgentLog log) : IAgentPart
+{
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        if (!journal.State.IsEmpty)
+        {
+            await Task.Run(() => ClearSpeakersAsync(cancellationToken), cancellationToken);
+            if (options.Speaker == BgpSpeakerKind.Off
+                && (await journal.RecordRoutesAsync(BgpPlan.None, "--bgp is off") ?? await journal.RecordSessionsAsync([])) is { } fault)
+                log.Warn($"the journal does not say that BGP is off: {fault}");
+        }
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+
+    private async Task ClearSpeakersAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            KernelTableSpeaker.Clear(options.Speaker == BgpSpeakerKind.Kernel ? options.KernelTable : 0);
+            if (options.Speaker == BgpSpeakerKind.Frr || !Directory.Exists(options.FrrDirectory))
+                return;
+            using var frr = new FrrSpeaker(options.FrrDirectory, time);
+            await frr.ApplyAsync(BgpPlan.None, [], isAudit: true, cancellationToken);
+        }
+        catch (Exception e) when (e is BgpSpeakerException or NetlinkException or SystemCallException)
+        {
+            log.Info($"an earlier BGP speaker was not cleared: {e.Message}");
+        }
+    }
+}

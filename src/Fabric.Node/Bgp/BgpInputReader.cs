@@ -1,0 +1,65 @@
+using Fabric.Actors;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Addresses;
+using Fabric.Node.Bgp.Objects;
+using Fabric.Node.Cluster;
+using Fabric.Node.Kubernetes;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>Gathers what a node's BGP configuration follows from. Lives on the event loop.</summary>
+internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterPlaces addresses,
+    ClusterStanding standing, Reconciler reconciler, ISwitch ovs, NodeOptions options, TimeProvider time)
+{
+    /// <summary>A restart of ovs-vswitchd is shorter, and the kernel datapath forwards meanwhile.</summary>
+    private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);
+
+    private long _ovsSeenAt = time.GetTimestamp();
+    private bool _hasForwarded;
+
+    /// <summary>Why <see cref="Read"/> may be behind; null if it is not.</summary>
+    public string? Fault => objects.Fault;
+
+    /// <returns>Null until all is known. The speaker then keeps what an earlier agent has told it.</returns>
+    public BgpInputs? Read()
+    {
+        var state = fold.State;
+        if (ovs.IsConnected)
+            _ovsSeenAt = time.GetTimestamp();
+        // After a boot, no route may attract traffic before the bridge has its flows.
+        _hasForwarded |= reconciler.IsInStep && (options.Services != ServiceScope.All || state.Services.AreRead);
+        if (!_hasForwarded || objects.Read() is not { } read || own.Current is not { } node || state.Bridge.Configured is not { } bridge)
+            return null;
+        var needsServices = read.Advertisements.Any(a => a.Kinds.Any(kind => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.EgressIP)))
+            || node.Metadata.Annotations?.Keys.Any(key => key.StartsWith("kube-router.io/peer", StringComparison.Ordinal)) == true;
+        var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
+        if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
+            return null;
+        return new BgpInputs(node, bridge, !state.PodCidrs.IsEmpty, read, known, state.Egress, needsPools ? addresses.Addresses!.Held : null,
+            standing.Removal is not null ? "this node was removed from the cluster"
+            : standing.IsDrained ? "this node is drained"
+            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null);
+    }
+
+    /// <param name="changed">Called whenever <see cref="Read"/> may give something else.</param>
+    public async Task RunAsync(Action changed, CancellationToken cancellationToken)
+    {
+        fold.Changed += changed;
+        try
+        {
+            await TaskGroup.RunAsync(term =>
+            [
+                objects.Changed.SubscribeAsync(changed, term), own.Changed.SubscribeAsync(changed, term), addresses.Changes.SubscribeAsync(changed, term),
+                objects.RunAsync(term), services.RunAsync(changed, term),
+            ], cancellationToken);
+        }
+        finally
+        {
+            fold.Changed -= changed;
+        }
+    }
+}

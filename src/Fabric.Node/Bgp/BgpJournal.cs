@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>Records what the speaker has been told and what it reports. Lives on the event loop.</summary>
+internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, AgentLog log)
+{
+    private const int MaxRoutesPerEvent = 500;
+
+    /// <summary>A session's start is computed from its uptime, which FRR gives in whole seconds. A larger difference means that it has restarted.</summary>
+    private static readonly TimeSpan SameStart = TimeSpan.FromSeconds(3);
+
+    private readonly SliceWriter<BgpState, BgpEvent> _writer =
+        new(host, fold, BgpEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+
+    public BgpState State => _writer.State;
+
+    /// <param name="reason">Why routes that the plan lacks are withdrawn; null: the plan says.</param>
+    /// <returns>Null; or why something is missing.</returns>
+    public Task<string?> RecordRoutesAsync(BgpPlan plan, string? reason = null) => _writer.WriteAsync(state => Logged(RouteChanges(state, plan, reason)));
+
+    /// <inheritdoc cref="RecordRoutesAsync" path="/returns"/>
+    public Task<string?> RecordSessionsAsync(ImmutableArray<BgpSession> sessions) => _writer.WriteAsync(state => Logged(
+    [
+        .. state.Sessions.Values.ExceptBy(sessions.Select(session => session.Name), session => session.Name).Select(gone => new BgpSessionChanged(gone, true)),
+        .. sessions.Select(session => ChangeOf(state.Sessions.GetValueOrDefault(session.Name), session)).OfType<BgpSessionChanged>(),
+    ]));
+
+    private static BgpSessionChanged? ChangeOf(BgpSession? known, BgpSession now)
+    {
+        if (known?.State == now.State && (!now.IsEstablished || (known.Since - now.Since).Duration() < SameStart))
+            now = now with { Since = known.Since };
+        return known is not null && known.Learned.SequenceEqual(now.Learned) && known == now with { Learned = known.Learned }
+            ? null : new BgpSessionChanged(now, false);
+    }
+
+    private static IEnumerable<BgpEvent> RouteChanges(BgpState state, BgpPlan plan, string? reason)
+    {
+        var withdrawn = state.Routes.Values.Where(route => !plan.Routes.ContainsKey(route.Prefix)).Select(route => new BgpWithdrawal(route.Prefix,
+            reason ?? plan.Withheld.GetValueOrDefault(route.Prefix) ?? $"{route.Because} no longer has it here, or no BGPAdvertisement and BGPPeer select it"));
+        foreach (var some in withdrawn.Chunk(MaxRoutesPerEvent))
+            yield return new BgpRoutesChanged([], [], [.. some]);
+        // All at once, because an event with exports drops those that no route uses yet.
+        var exports = plan.Exports.Any(export => !state.Exports.ContainsKey(export.Tag)) ? plan.Exports : [];
+        foreach (var some in plan.Routes.Values.Where(route => route != state.Routes.GetValueOrDefault(route.Prefix)).Chunk(MaxRoutesPerEvent))
+        {
+            yield return new BgpRoutesChanged(exports, [.. some], []);
+            exports = [];
+        }
+    }
+
+    private IEnumerable<BgpEvent> Logged(IEnumerable<BgpEvent> events)
+    {
+        foreach (var e in events)
+        {
+            yield return e;
+            log.Info(e.Summarize());
+        }
+    }
+}

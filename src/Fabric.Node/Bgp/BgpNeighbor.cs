@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>The settings of one BGP session.</summary>
+/// <param name="Address">Null for an unnumbered session, which has <paramref name="Interface"/>.</param>
+/// <param name="PeerAsn">Null: any other than the local one.</param>
+internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceName? Interface, uint? PeerAsn, uint LocalAsn)
+{
+    /// <summary>RFC 4271 suggests the hold time, and RFC 4724's implementations use the restart time.</summary>
+    public const uint DefaultPort = 179, DefaultHoldSeconds = 90, DefaultRestartSeconds = 120;
+
+    public uint Port { get; init; } = DefaultPort;
+
+    /// <summary>The TTL of an eBGP multihop session; null: the router is on a link of the node.</summary>
+    public uint? Hops { get; init; }
+
+    public IpAddress? Source { get; init; }
+
+    public uint HoldSeconds { get; init; } = DefaultHoldSeconds;
+
+    /// <summary>The routes' families: false is IPv4, true IPv6.</summary>
+    public ImmutableArray<bool> Families { get; init; } = [];
+
+    public BgpPassword? Password { get; init; }
+
+    /// <summary>Null: no graceful restart.</summary>
+    public uint? RestartSeconds { get; init; }
+
+    public BfdTimers? Bfd { get; init; }
+
+    /// <summary>The routes that the node learns.</summary>
+    public ImmutableArray<PrefixRange> Accepted { get; init; } = [];
+
+    /// <summary>The address or interface. A node has at most one session with each.</summary>
+    public string Key => Address?.ToString() ?? Interface!.Value.Value;
+
+    public bool IsInternal => PeerAsn == LocalAsn;
+}
+
+internal sealed record BfdTimers(uint IntervalMilliseconds, uint Multiplier);
+
+/// <summary>A prefix, and those inside it up to a length.</summary>
+internal sealed record PrefixRange(Cidr Prefix, int MaxLength);
+
+/// <summary>A TCP MD5 password, which no log or message prints by accident.</summary>
+internal sealed record BgpPassword(string Secret)
+{
+    public override string ToString() => "(hidden)";
+}

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Node.Bgp.Objects;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>All that a node's BGP configuration follows from. Its parts are immutable, so equal inputs need no new plan.</summary>
+/// <param name="Held">The pools' addresses; null while no advertisement names a pool.</param>
+/// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
+internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, bool HasPodCidrs, BgpObjectSet Objects, ServiceAddresses Services,
+    EgressState Egress, ImmutableSortedDictionary<IpAddress, ImmutableArray<ClusterAddresses.Use>>? Held, string? Trouble);
+
+/// <summary>What a node's BGP speaker is to do.</summary>
+/// <param name="Neighbors">All have the same local AS.</param>
+/// <param name="NeverLearned">The node's own networks, to which no learned route may lead.</param>
+/// <param name="Withheld">Routes that an advertisement selects, and why they are not advertised now.</param>
+/// <param name="Faults">What is ignored on this node, and why.</param>
+internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<Cidr> NeverLearned,
+    ImmutableSortedDictionary<Cidr, BgpRoute> Routes, ImmutableArray<BgpExport> Exports, ImmutableDictionary<Cidr, string> Withheld,
+    ImmutableArray<string> Faults)
+{
+    public static BgpPlan None { get; } = new(default, [], [], BgpState.Empty.Routes, [], ImmutableDictionary<Cidr, string>.Empty, []);
+}

@@ -1,0 +1,128 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Fabric.Cluster;
+using Fabric.Messages;
+using Fabric.Node.Bgp.Objects;
+using Fabric.Node.Options;
+using Fabric.Node.Services.Health;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>Decides a node's sessions and routes. Pure; an instance makes one plan.</summary>
+internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
+{
+    /// <summary>The node lifecycle controller sets it on a cordoned node.</summary>
+    private const string CordonTaint = "node.kubernetes.io/unschedulable";
+
+    private readonly List<string> _faults = [.. inputs.Objects.Faults.Values.Select(f => $"{f.Object} is ignored: {f.Message}").Order(StringComparer.Ordinal)];
+    private readonly BgpAdvertisement[] _advertisements =
+        [.. inputs.Objects.Advertisements.Where(a => a.NodeSelector?.Matches(inputs.Node.Metadata.Labels) != false)];
+
+    public BgpPlan Plan()
+    {
+        var kubeRouter = KubeRouterSettings.Of(inputs.Node.Metadata, _faults);
+        var peers = options.Bgp.Speaker == BgpSpeakerKind.Frr ? Peers(kubeRouter) : null;
+        var exports = new BgpExports(peers, kubeRouter);
+        var (routes, withheld) = (ImmutableSortedDictionary.CreateBuilder<Cidr, BgpRoute>(), ImmutableDictionary.CreateBuilder<Cidr, string>());
+        // Services may share an address.
+        foreach (var same in OwnCandidates().Concat(ServiceCandidates()).GroupBy(candidate => candidate.Prefix))
+        {
+            if (same.FirstOrDefault(c => c.WhyNot is null && exports.For(c) is not null) is { } chosen)
+                routes[same.Key] = new BgpRoute(same.Key, chosen.Kind, chosen.Object, exports.For(chosen)!.Tag);
+            else if (same.FirstOrDefault(c => c.WhyNot is not null && exports.For(c) is not null) is { WhyNot: { } reason })
+                withheld[same.Key] = reason;
+        }
+        var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
+        // Only direct packets use the main table's routes to other nodes' pods. In the mode tunnel these would take the host's own packets.
+        var pods = bridge.DirectMtuBytes is null || options.RoutingMode == RoutingMode.Tunnel ? bridge.ClusterCidrs : bridge.PodCidrs;
+        return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
+            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]);
+    }
+
+    private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
+        ?? IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(options.NodeName.Value))) >> 1 | 1 << 24);
+
+    /// <summary>Of two objects that conflict, the older one counts.</summary>
+    private List<BgpPeer> Peers(KubeRouterSettings kubeRouter)
+    {
+        var peers = new List<BgpPeer>();
+        var selected = inputs.Objects.Peers.Where(peer => peer.NodeSelector?.Matches(inputs.Node.Metadata.Labels) != false);
+        foreach (var peer in selected.Concat(kubeRouter.Neighbors.Select(neighbor => new BgpPeer(neighbor, null, null))))
+        {
+            var neighbor = peer.Neighbor with { LocalAsn = kubeRouter.Asn ?? peer.Neighbor.LocalAsn };
+            // Routers know a distant node by its underlay address.
+            if (neighbor is { Hops: not null, Address: { } address })
+                neighbor = neighbor with { Source = inputs.Bridge.Vteps.Where(vtep => vtep.IsV6 == address.IsV6).Cast<IpAddress?>().FirstOrDefault() };
+            if (peers is [{ Neighbor: var first }, ..] && first.LocalAsn != neighbor.LocalAsn)
+                _faults.Add($"BGPPeer {neighbor.Name} is ignored: spec.localASN is {neighbor.LocalAsn}, but {first.Name} has given this node AS {first.LocalAsn}");
+            else if (peers.Find(other => other.Neighbor.Key == neighbor.Key) is { Neighbor.Name: var other })
+                _faults.Add($"BGPPeer {neighbor.Name} is ignored: {other} has the neighbor {neighbor.Key} too; give them different nodeSelectors");
+            else
+                peers.Add(peer with { Neighbor = neighbor });
+        }
+        return peers;
+    }
+
+    private IEnumerable<BgpCandidate> OwnCandidates() =>
+    [
+        .. from cidr in inputs.HasPodCidrs ? inputs.Bridge.PodCidrs : []
+           select new BgpCandidate(cidr, BgpRouteKind.PodCIDR, $"Node {options.NodeName}", Selecting(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
+        .. from way in inputs.Egress.Ways.Values
+           from exit in way.Exits
+           where exit.Node == options.NodeName
+           select new BgpCandidate(Host(exit.Address), BgpRouteKind.EgressIP, $"EgressAddress {way.Name}", Selecting(BgpRouteKind.EgressIP, exit.Address)),
+    ];
+
+    private IEnumerable<BgpCandidate> ServiceCandidates()
+    {
+        var (trouble, isCordoned) = (inputs.Trouble ?? WhyNotBalanced(), HasTaint(CordonTaint));
+        var slices = inputs.Services.Slices.Values.ToLookup(slice => (slice.Service, slice.IsV6));
+        return
+            from service in inputs.Services.Services
+            from address in service.Value.Addresses
+            where address.Annotated != false
+            let selecting = Selecting(address.Kind, address.Address).Where(a => a.ServiceSelector?.Matches(service.Value.Labels) != false).ToArray()
+            where selecting.Length > 0 || address.Annotated == true
+            let own = slices[(service.Key, address.Address.IsV6)]
+            select new BgpCandidate(Host(address.Address), address.Kind, $"Service {service.Key}", selecting)
+            {
+                IsForKubeRouter = address.Annotated == true,
+                // With the policy Local, traffic follows the pods.
+                IsLastResort = isCordoned && !address.IsLocal,
+                WhyNot = trouble ?? (!own.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
+                    : address.IsLocal && !own.Any(slice => slice.IsReadyHere) ? $"Service {service.Key} has no ready endpoint on this node" : null),
+            };
+    }
+
+    private string? WhyNotBalanced() =>
+        !options.IgnoresExcludeLabel && inputs.Node.Metadata.Labels?.ContainsKey(NodeObservation.LeftOutLabel) == true
+            ? $"this node has the label {NodeObservation.LeftOutLabel}"
+        : inputs.Node.Metadata.DeletionTimestamp is not null || HasTaint(ServiceHealth.DeletionTaint) ? "this node is about to be deleted"
+        : null;
+
+    private bool HasTaint(string key) => inputs.Node.Spec?.Taints?.Any(taint => taint.Key == key) == true;
+
+    private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) =>
+    [
+        .. _advertisements.Where(a => a.Kinds.Contains(kind) && (a.Pools.IsEmpty || kind is not (BgpRouteKind.LoadBalancerIP or BgpRouteKind.EgressIP)
+            || inputs.Held?.GetValueOrDefault(address, []).Any(use => a.Pools.Contains(use.Pool)) == true)),
+    ];
+
+    private static Cidr Host(IpAddress address) => new(address, address.Width);
+}
+
+/// <summary>A prefix that this node could advertise.</summary>
+/// <param name="Advertisements">Those that select it.</param>
+internal sealed record BgpCandidate(Cidr Prefix, BgpRouteKind Kind, string Object, BgpAdvertisement[] Advertisements)
+{
+    /// <summary>Whether the peers of kube-router's annotations get it without a BGPAdvertisement.</summary>
+    public bool IsForKubeRouter { get; init; }
+
+    /// <summary>Whether routers should use it only if no other node advertises it.</summary>
+    public bool IsLastResort { get; init; }
+
+    /// <summary>Why it is withheld; null if it is not.</summary>
+    public string? WhyNot { get; init; }
+}

@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>BGP in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
+internal sealed class BgpStatus(BgpReconciler reconciler) : IFactSource, IMetricSource
+{
+    private const string Condition = "BGPEstablished";
+
+    public NodeFacts AddTo(NodeFacts facts)
+    {
+        var bgp = facts.State.Bgp;
+        string[] down = [.. bgp.Sessions.Values.Where(s => s is { IsEstablished: false, State: not BgpSession.Unknown }).Select(s => $"the BGP session with {s} is down: {s.Reason}")];
+        string[] faults = [.. reconciler.Faults, .. down];
+        return facts.WithConditions(faults).WithObjectCondition(faults.Length == 0
+            ? new NodeCondition(Condition, true, "Established", $"{bgp.Sessions.Count} sessions are established")
+            : new NodeCondition(Condition, false, reconciler.SpeakerFault is not null ? "SpeakerDown" : down.Length > 0 ? "SessionDown" : "Invalid",
+                string.Join("; ", faults.Take(5))));
+    }
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        var bgp = facts.State.Bgp;
+        metrics.Set("fabric_bgp_speaker_up", "1 if the agent can configure the BGP speaker.", reconciler.SpeakerFault is null);
+        metrics.Set("fabric_bgp_session_up", "1 if the BGP session is established.", "peer", bgp.Sessions.Values.Select(s => (s.Name, s.IsEstablished ? 1d : 0)));
+        metrics.Set("fabric_bgp_routes_learned", "Routes that this node has accepted from a BGP peer.", "peer",
+            bgp.Sessions.Values.Select(s => (s.Name, (double)s.LearnedCount)));
+        metrics.Set("fabric_bgp_routes_advertised", "Routes that this node advertises.", "kind",
+            Enum.GetValues<BgpRouteKind>().Select(kind => ($"{kind}", (double)bgp.Routes.Values.Count(route => route.Kind == kind))));
+        return Task.CompletedTask;
+    }
+}
+
+/// <summary>The admin route of <c>fabric bgp</c>.</summary>
+/// <param name="reconciler">Null if BGP is off.</param>
+internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = null) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes => [new(AdminPaths.Bgp, AnswerAsync, "at")];
+
+    private async Task AnswerAsync(AdminRequest request)
+    {
+        var answer = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpAnswers.Of(past.At, [])), request.Aborted)
+            : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler?.Faults ?? ImmutableArray.Create("BGP is off: set the option bgp to frr or kernel"));
+        await request.WriteAsync(answer, AdminJson.Default.BgpAnswer);
+    }
+}

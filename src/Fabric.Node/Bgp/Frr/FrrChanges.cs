@@ -1,0 +1,59 @@
+namespace Fabric.Node.Bgp.Frr;
+
+/// <summary>The commands that take bgpd from its state to a configuration. Only a neighbor whose own settings change loses its session.</summary>
+internal static class FrrChanges
+{
+    /// <summary>
+    /// Keeps a new neighbor down until it is complete. It would send its OPEN without an address family, and routers then refuse it for a minute or more.
+    /// </summary>
+    public const string DefaultShutdown = "bgp default shutdown";
+
+    public static List<string> From(FrrState running, FrrConfiguration wanted)
+    {
+        var commands = new List<string>();
+        foreach (var (filter, definition) in wanted.Filters.Where(filter => running.Filters.GetValueOrDefault(filter.Key) != filter.Value.Length))
+            commands.AddRange([.. running.Filters.ContainsKey(filter) ? [$"no {filter}"] : Array.Empty<string>(), .. definition]);
+        if (running.Asn is { } other && other != wanted.Asn)
+            commands.Add($"no router bgp {other}");
+        if (wanted.Asn is { } asn && OfInstance(running.Asn == asn ? running : new FrrState(), wanted) is [_, ..] changes)
+            commands.AddRange([$"router bgp {asn}", .. changes, "exit"]);
+        // Route maps first, because they name prefix lists.
+        commands.AddRange(running.Filters.Keys.Except(wanted.Filters.Keys).OrderDescending(StringComparer.Ordinal).Select(filter => $"no {filter}"));
+        return commands;
+    }
+
+    private static List<string> OfInstance(FrrState running, FrrConfiguration wanted)
+    {
+        List<string> commands = [.. wanted.Settings.Append(DefaultShutdown).Where(setting => !Has(running, setting))];
+        var stale = running.Neighbors.Where(n => n.Value is null || n.Value != wanted.Neighbors.GetValueOrDefault(n.Key)?[^1]).Select(n => n.Key).ToHashSet();
+        string[] added = [.. wanted.Neighbors.Keys.Where(key => stale.Contains(key) || !running.Neighbors.ContainsKey(key))];
+        commands.AddRange(stale.Select(key => $"no neighbor {key}"));
+        commands.AddRange(added.SelectMany(key => wanted.Neighbors[key]));
+        foreach (var (isV6, lines) in wanted.Families)
+        {
+            var present = running.Families[isV6];
+            var prefixes = lines.Select(PrefixOf).ToHashSet();
+            string[] changes =
+            [
+                .. present.Select(PrefixOf).Where(prefix => prefix is not null && !prefixes.Contains(prefix)).Select(prefix => $"no network {prefix}"),
+                // A command replaces the one with another route map.
+                .. lines.Where(line => !present.Contains(line) || stale.Any(key => line.StartsWith($"neighbor {key} ", StringComparison.Ordinal))),
+            ];
+            if (changes.Length > 0)
+                commands.AddRange([FrrConfiguration.FamilyOf(isV6), .. changes, "exit-address-family"]);
+        }
+        commands.AddRange(wanted.Neighbors.Keys.Where(key => added.Contains(key) || running.Settings.Contains($"neighbor {key} shutdown"))
+            .Select(key => $"no neighbor {key} shutdown"));
+        return commands;
+    }
+
+    /// <summary>FRR does not print the default restart time.</summary>
+    private static bool Has(FrrState running, string setting)
+    {
+        const string RestartTime = "bgp graceful-restart restart-time ";
+        return running.Settings.Contains(setting) || setting == $"{RestartTime}{BgpNeighbor.DefaultRestartSeconds}"
+            && !running.Settings.Any(other => other.StartsWith(RestartTime, StringComparison.Ordinal));
+    }
+
+    private static string? PrefixOf(string line) => line.Split(' ', 3) is ["network", var prefix, ..] ? prefix : null;
+}

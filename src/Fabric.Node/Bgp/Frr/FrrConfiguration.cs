@@ -1,0 +1,150 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Fabric.Messages;
+
+namespace Fabric.Node.Bgp.Frr;
+
+/// <summary>A plan as the commands of bgpd and bfdd.</summary>
+/// <remarks>
+/// FRR prints many commands differently from how they were given, so text can't tell what has changed. Filters and BFD profiles therefore have their content in
+/// their names, and each neighbor has a hash of its settings as its description.
+/// </remarks>
+internal sealed class FrrConfiguration
+{
+    /// <summary>Keeps a router's full table out of the node. The session restarts a minute after it is exceeded.</summary>
+    private const int MaxLearnedRoutes = 100_000;
+
+    private const int ConnectRetrySeconds = 5;
+
+    public FrrConfiguration(BgpPlan plan, ImmutableArray<BgpExport> former)
+    {
+        if (plan.Neighbors.IsEmpty)
+            return;
+        Asn = plan.Neighbors[0].LocalAsn;
+        RouterId = plan.RouterId;
+        RestartSeconds = plan.Neighbors.Max(neighbor => neighbor.RestartSeconds) ?? BgpNeighbor.DefaultRestartSeconds;
+        BgpExport[] exports = [.. plan.Exports.Concat(former).DistinctBy(export => export.Tag).OrderBy(export => export.Tag)];
+        foreach (var neighbor in plan.Neighbors)
+            Add(neighbor, plan, exports);
+        // A route gets its tag when it is added. So a changed Service changes one line, and no filter.
+        var tagging = exports.ToDictionary(export => export.Tag, export => RouteMap([["permit", $"set tag {export.Tag}"]]));
+        foreach (var route in plan.Routes.Values)
+            Families[route.Prefix.IsV6].Add($"network {route.Prefix} route-map {tagging[route.Export]}");
+    }
+
+    /// <summary>Null without neighbors: then there is no BGP instance.</summary>
+    public uint? Asn { get; }
+
+    public IpAddress RouterId { get; }
+
+    public uint RestartSeconds { get; }
+
+    /// <summary>Route maps and prefix lists, by the command that names them.</summary>
+    public SortedDictionary<string, string[]> Filters { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>By address or interface. The last command is the description.</summary>
+    public Dictionary<string, string[]> Neighbors { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The commands of each address family, by whether it is IPv6. FRR prints these as they are given.</summary>
+    public Dictionary<bool, List<string>> Families { get; } = new() { [false] = [], [true] = [] };
+
+    /// <summary>bfdd's profiles, by their names.</summary>
+    public SortedDictionary<string, string[]> Profiles { get; } = new(StringComparer.Ordinal);
+
+    public string[] Settings =>
+    [
+        $"bgp router-id {RouterId}", "no bgp default ipv4-unicast", "no bgp network import-check", "bgp bestpath as-path multipath-relax",
+        "bgp graceful-restart preserve-fw-state", $"bgp graceful-restart restart-time {RestartSeconds}",
+    ];
+
+    public static string FamilyOf(bool isV6) => $"address-family {(isV6 ? "ipv6" : "ipv4")} unicast";
+
+    /// <summary>The file that bgpd starts with. It opens no session before it has read all of it, so its End-of-RIB comes after all routes.</summary>
+    public string BgpdFile() => Asn is null ? "" : Lines(
+    [
+        .. Filters.Values.SelectMany(commands => commands), $"router bgp {Asn}", .. Settings, .. Neighbors.Values.SelectMany(commands => commands),
+        FrrChanges.DefaultShutdown, .. Families.SelectMany(family => (string[])[FamilyOf(family.Key), .. family.Value, "exit-address-family"]), "exit",
+    ]);
+
+    public string BfddFile() => Profiles.Count == 0 ? "" : Lines(["bfd", .. Profiles.Values.SelectMany(commands => commands), "exit"]);
+
+    private static string Lines(IEnumerable<string> commands) => string.Join('\n', commands) + '\n';
+
+    private static string NameOf(IEnumerable<string> content) => $"fabric-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Lines(content))), 0, 8)}";
+
+    private void Add(BgpNeighbor neighbor, BgpPlan plan, BgpExport[] exports)
+    {
+        string[] settings = [.. SettingsOf(neighbor).OfType<string>().Select(setting => $"neighbor {neighbor.Key} {setting}")];
+        Neighbors[neighbor.Key] = [.. settings, $"neighbor {neighbor.Key} description {NameOf([.. settings, string.Join(' ', neighbor.Families)])}"];
+        var outbound = RouteMap(
+        [
+            .. from export in exports
+               from target in export.Targets
+               where target.Session == neighbor.Name
+               select (string[])["permit", $"match tag {export.Tag}", .. ActionsOf(target).OfType<string>()],
+        ]);
+        foreach (var isV6 in neighbor.Families)
+        {
+            Families[isV6].AddRange(((string[])[$"route-map {Inbound(neighbor, plan, isV6)} in", $"route-map {outbound} out",
+                $"maximum-prefix {MaxLearnedRoutes} restart 1", "activate"]).Select(setting => $"neighbor {neighbor.Key} {setting}"));
+        }
+    }
+
+    private IEnumerable<string?> SettingsOf(BgpNeighbor neighbor) =>
+    [
+        $"{(neighbor.Interface is null ? "" : "interface v6only ")}remote-as {neighbor.PeerAsn?.ToString(null, null) ?? "external"}",
+        neighbor.Port == BgpNeighbor.DefaultPort ? null : $"port {neighbor.Port}",
+        neighbor is { Hops: { } hops, IsInternal: false } ? $"ebgp-multihop {hops}" : null,
+        neighbor.Source is { } source ? $"update-source {source}" : null,
+        neighbor.Password is { } password ? $"password {password.Secret}" : null,
+        $"timers {neighbor.HoldSeconds / 3} {neighbor.HoldSeconds}",
+        $"timers connect {ConnectRetrySeconds}",
+        // IPv4 routes with an IPv6 next hop (RFC 8950). An unnumbered session has that anyway.
+        neighbor.Address is { IsV6: true } && neighbor.Families.Contains(false) ? "capability extended-nexthop" : null,
+        neighbor.RestartSeconds is null ? null : "graceful-restart",
+        neighbor.Bfd is { } bfd ? $"bfd profile {Profile(bfd)}" : null,
+    ];
+
+    private static IEnumerable<string?> ActionsOf(BgpTarget target)
+    {
+        var communities = target.Communities.ToLookup(community => community.Count(':') == 2);
+        return
+        [
+            communities[false].Any() ? $"set community {string.Join(' ', communities[false])}" : null,
+            communities[true].Any() ? $"set large-community {string.Join(' ', communities[true])}" : null,
+            target.LocalPreference is { } preference ? $"set local-preference {preference}" : null,
+            target.Prepend.IsEmpty ? null : $"set as-path prepend {string.Join(' ', target.Prepend)}",
+        ];
+    }
+
+    private string Inbound(BgpNeighbor neighbor, BgpPlan plan, bool isV6)
+    {
+        if (neighbor.Accepted.Where(range => range.Prefix.IsV6 == isV6).Distinct().ToList() is not [_, ..] accepted)
+            return RouteMap([]);
+        var denied = plan.NeverLearned.Where(cidr => cidr.IsV6 == isV6).Select(cidr => new PrefixRange(cidr, cidr.Network.Width)).Distinct();
+        string[] entries = [.. denied.Select(range => $"deny {Text(range)}"), .. accepted.Except(denied).Select(range => $"permit {Text(range)}")];
+        var (family, name) = (isV6 ? "ipv6" : "ip", NameOf(entries));
+        Filters[$"{family} prefix-list {name}"] = [.. entries.Select((entry, i) => $"{family} prefix-list {name} seq {i + 1} {entry}")];
+        return RouteMap([["permit", $"match {family} address prefix-list {name}"]]);
+
+        static string Text(PrefixRange range) => range.MaxLength > range.Prefix.PrefixLength ? $"{range.Prefix} le {range.MaxLength}" : $"{range.Prefix}";
+    }
+
+    /// <param name="entries">Each is permit or deny, and then its clauses. Without any, the map denies all.</param>
+    /// <returns>Its name.</returns>
+    private string RouteMap(string[][] entries)
+    {
+        entries = entries.Length == 0 ? [["deny"]] : entries;
+        var name = NameOf(entries.SelectMany(entry => entry));
+        Filters[$"route-map {name}"] = [.. entries.SelectMany((entry, i) => (string[])[$"route-map {name} {entry[0]} {i + 1}", .. entry[1..], "exit"])];
+        return name;
+    }
+
+    private string Profile(BfdTimers timers)
+    {
+        var (name, interval) = ($"fabric-{timers.IntervalMilliseconds}ms-x{timers.Multiplier}", timers.IntervalMilliseconds);
+        Profiles[name] = [$"profile {name}", $"receive-interval {interval}", $"transmit-interval {interval}", $"detect-multiplier {timers.Multiplier}", "exit"];
+        return name;
+    }
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.Node.Bgp.Frr;
+
+/// <summary>Reads the state of bgpd's sessions.</summary>
+internal sealed class FrrSessions(TimeProvider time)
+{
+    /// <summary>bgpd walks its whole table to list a neighbor's routes, so they are read again only when their number changes, or after this time.</summary>
+    private static readonly TimeSpan LearnedAge = TimeSpan.FromSeconds(30);
+
+    private Dictionary<string, (int Count, long At, ImmutableArray<Cidr> Prefixes)> _learned = [];
+
+    public async Task<ImmutableArray<BgpSession>> ReadAsync(VtyConnection bgpd, ImmutableArray<BgpNeighbor> neighbors, CancellationToken cancellationToken)
+    {
+        var output = await bgpd.ShowAsync("show bgp neighbors json", cancellationToken);
+        var all = neighbors.IsEmpty ? [] : Parse(output, FrrJson.Default.DictionaryStringFrrNeighbor);
+        var (sessions, learned) = (ImmutableArray.CreateBuilder<BgpSession>(), new Dictionary<string, (int Count, long At, ImmutableArray<Cidr> Prefixes)>());
+        foreach (var neighbor in neighbors)
+        {
+            var found = all.GetValueOrDefault(neighbor.Key) ?? new FrrNeighbor(LastResetDueTo: "FRR has refused its settings");
+            var isUp = found.BgpState == BgpSession.Established;
+            var count = isUp ? found.AddressFamilyInfo?.Values.Sum(family => family.AcceptedPrefixCounter) ?? 0 : 0;
+            if (!_learned.TryGetValue(neighbor.Key, out var routes) || routes.Count != count || time.GetElapsedTime(routes.At) > LearnedAge)
+                routes = (count, time.GetTimestamp(), count == 0 ? [] : await ReadLearnedAsync(bgpd, neighbor, cancellationToken));
+            learned[neighbor.Key] = routes;
+            // The states between Idle and Established alternate every few seconds while a router does not answer.
+            sessions.Add(new BgpSession(neighbor.Name, neighbor.Key, neighbor.PeerAsn, neighbor.LocalAsn, isUp ? BgpSession.Established : "Down",
+                isUp ? null : ReasonOf(found), found.PeerBfdInfo?.Status?.ToLowerInvariant(), count, routes.Prefixes,
+                isUp && found.BgpTimerUpMsec is { } up ? time.GetUtcNow().AddMilliseconds(-up) : time.GetUtcNow()));
+        }
+        _learned = learned;
+        return sessions.ToImmutable();
+    }
+
+    private static string ReasonOf(FrrNeighbor neighbor) => neighbor switch
+    {
+        { LastResetDueTo: { } cause, LastNotificationReason: { } notification } when cause.Contains("Notification", StringComparison.OrdinalIgnoreCase) =>
+            $"{cause}: {notification}",
+        { LastResetDueTo: "Waiting for Peer IPv6 LLA" } => "the router sends no router advertisements on this interface",
+        { LastResetDueTo: null or "Waiting for peer OPEN" or "Waiting for NHT" or "No AFI/SAFI activated for peer" or "Admin. shutdown" } =>
+            "the router does not answer: check its address, port and password, and the route to it",
+        _ => neighbor.LastResetDueTo,
+    };
+
+    private static async Task<ImmutableArray<Cidr>> ReadLearnedAsync(VtyConnection bgpd, BgpNeighbor neighbor, CancellationToken cancellationToken)
+    {
+        var prefixes = new List<Cidr>();
+        foreach (var isV6 in neighbor.Families)
+        {
+            var output = await bgpd.ShowAsync($"show bgp {(isV6 ? "ipv6" : "ipv4")} unicast neighbors {neighbor.Key} routes json", cancellationToken);
+            prefixes.AddRange((Parse(output, FrrJson.Default.FrrRoutes).Routes?.Keys.AsEnumerable() ?? [])
+                .Select(text => Cidr.TryParse(text, null, out var prefix) ? prefix : (Cidr?)null).OfType<Cidr>());
+        }
+        return [.. prefixes.Order().Take(BgpSession.MaxLearned)];
+    }
+
+    private static T Parse<T>(string output, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> json)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(output, json) ?? throw new JsonException("it is null");
+        }
+        catch (JsonException e)
+        {
+            throw new BgpSpeakerException($"FRR's answer can't be read: {e.Message}", e);
+        }
+    }
+}
+
+internal sealed record FrrNeighbor(string? BgpState = null, long? BgpTimerUpMsec = null, string? LastResetDueTo = null, string? LastNotificationReason = null,
+    Dictionary<string, FrrFamily>? AddressFamilyInfo = null, FrrBfd? PeerBfdInfo = null);
+
+internal sealed record FrrFamily(int AcceptedPrefixCounter = 0);
+
+internal sealed record FrrBfd(string? Status = null);
+
+internal sealed record FrrRoutes(Dictionary<string, JsonElement>? Routes = null);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(Dictionary<string, FrrNeighbor>))]
+[JsonSerializable(typeof(FrrRoutes))]
+internal sealed partial class FrrJson : JsonSerializerContext;

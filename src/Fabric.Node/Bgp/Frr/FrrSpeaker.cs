@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using System.Text;
+using Fabric.Messages;
+using Fabric.Node.Base;
+
+namespace Fabric.Node.Bgp.Frr;
+
+/// <summary>Drives the FRR that <c>fabric-frr</c> runs: by commands while it runs, and by the files that it starts with.</summary>
+internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpeaker
+{
+    /// <summary>FRR does not run as root. The directory keeps other users out.</summary>
+    private const UnixFileMode FileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    private readonly VtyConnection _bgpd = new(Path.Combine(directory, "bgpd.vty"), time), _bfdd = new(Path.Combine(directory, "bfdd.vty"), time);
+    private readonly FrrSessions _sessions = new(time);
+    private FrrState? _running;
+    private string? _profiles;
+
+    public async Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> former, bool isAudit, CancellationToken cancellationToken)
+    {
+        var wanted = new FrrConfiguration(plan, former);
+        var (file, profiles) = (wanted.BgpdFile(), wanted.BfddFile());
+        Write("bfdd.conf", profiles);
+        Write("bgpd.conf", file);
+        var (running, hadProfiles) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
+        (_running, _profiles) = (null, null);
+        List<string> refused = [];
+        if (running is null || !hadProfiles)
+        {
+            // A connection from before a restart of FRR would fail.
+            _bfdd.Dispose();
+            refused = await _bfdd.ConfigureAsync(profiles.Split('\n', StringSplitOptions.RemoveEmptyEntries), cancellationToken);
+        }
+        running ??= FrrState.Parse(await _bgpd.ShowAsync("show running-config", cancellationToken));
+        refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.From(running, wanted), cancellationToken));
+        if (refused.Count == 0)
+            (_running, _profiles) = (FrrState.Parse(file), profiles);
+        return [.. refused];
+    }
+
+    public Task<ImmutableArray<BgpSession>> ReadSessionsAsync(ImmutableArray<BgpNeighbor> neighbors, CancellationToken cancellationToken) =>
+        _sessions.ReadAsync(_bgpd, neighbors, cancellationToken);
+
+    public void Dispose()
+    {
+        _bgpd.Dispose();
+        _bfdd.Dispose();
+    }
+
+    private void Write(string name, string text)
+    {
+        try
+        {
+            // fabric-frr creates the directory, or closes the one that the kubelet has created. Until then it would show the passwords.
+            if (Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)) == 0)
+                AtomicFile.Ensure(Path.Combine(directory, name), Encoding.ASCII.GetBytes(text), FileMode);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new BgpSpeakerException($"FRR's configuration can't be written: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,129 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Bgp.Objects;
+
+/// <summary>The cluster's valid BGP objects, the oldest first, and the faults of the others.</summary>
+/// <param name="Faults">By the objects' uids.</param>
+internal sealed record BgpObjectSet(
+    ImmutableArray<BgpPeer> Peers, ImmutableArray<BgpAdvertisement> Advertisements, ImmutableDictionary<string, BgpObjectFault> Faults);
+
+/// <param name="Object">KIND NAME</param>
+internal sealed record BgpObjectFault(string Object, string Message);
+
+/// <summary>Follows the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>
+internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, AgentLog log, Func<double> jitter)
+{
+    private readonly Informer<BgpPeerObject, BgpPeerObject> _peers = new(api, BgpPeerObject.Resource, ObjectQuery.All, o => o, time, log.Warn, jitter);
+
+    private readonly Informer<BgpAdvertisementObject, BgpAdvertisementObject> _advertisements =
+        new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log.Warn, jitter);
+
+    // One watch for each, because RBAC grants Secrets by name.
+    private readonly Dictionary<string, FollowedSecret> _secrets = new(StringComparer.Ordinal);
+    private (long Changes, BgpObjectSet Set)? _read;
+
+    public ChangeSignal Changed { get; } = new();
+
+    public IEnumerable<BgpPeerObject> Peers => _peers.Objects.Values;
+
+    public IEnumerable<BgpAdvertisementObject> Advertisements => _advertisements.Objects.Values;
+
+    /// <summary>Why the objects can't be followed at present; null if they can.</summary>
+    public string? Fault => (_peers.Fault ?? _advertisements.Fault)?.Message;
+
+    private string Namespace => options.Kubernetes!.Namespace;
+
+    private IEnumerable<string> SecretNames => Peers.Select(peer => peer.Spec?.PasswordSecret?.Name).OfType<string>().Distinct(StringComparer.Ordinal);
+
+    /// <returns>The same object until something changes. Null until all has been read: what is missing would look like what was deleted.</returns>
+    public BgpObjectSet? Read()
+    {
+        if (!_peers.HasSynced || !_advertisements.HasSynced
+            || SecretNames.Any(name => _secrets.GetValueOrDefault(name)?.Informer is not ({ HasSynced: true } or { Fault.IsTransient: false })))
+            return null;
+        if (_read is not { } read || read.Changes != Changed.Count)
+        {
+            var faults = ImmutableDictionary.CreateBuilder<string, BgpObjectFault>(StringComparer.Ordinal);
+            _read = read = (Changed.Count, new BgpObjectSet(
+                Valid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
+                Valid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
+        }
+        return read.Set;
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await TaskGroup.RunAsync(term =>
+            [
+                _peers.RunAsync(term), _advertisements.RunAsync(term), _advertisements.Changed.SubscribeAsync(Changed.Raise, term),
+                _peers.Changed.SubscribeAsync(() => FollowSecrets(term), term),
+            ], cancellationToken);
+        }
+        finally
+        {
+            foreach (var secret in _secrets.Values)
+                secret.Stop();
+        }
+    }
+
+    private static ImmutableArray<TRead> Valid<T, TRead>(
+        IEnumerable<T> objects, ResourceKind kind, Func<T, TRead> read, ImmutableDictionary<string, BgpObjectFault>.Builder faults)
+        where T : IApiObject
+    {
+        var valid = ImmutableArray.CreateBuilder<TRead>();
+        foreach (var o in objects.OrderBy(o => o.Metadata.CreationTimestamp))
+        {
+            try
+            {
+                valid.Add(read(o));
+            }
+            catch (FormatException e)
+            {
+                faults[o.Metadata.Uid!] = new BgpObjectFault($"{kind.Kind} {o.Metadata.Name}", e.Message);
+            }
+        }
+        return valid.ToImmutable();
+    }
+
+    private ImmutableSortedDictionary<string, byte[]> ReadSecret(string name) => _secrets[name].Informer switch
+    {
+        { HasSynced: false } => throw new FormatException(
+            $"spec.passwordSecret: the agents may not read the Secret {Namespace}/{name}: add it to the chart's bgp.passwordSecrets"),
+        { Objects.IsEmpty: true } => throw new FormatException($"spec.passwordSecret: there is no Secret {Namespace}/{name}: create it"),
+        var informer => informer.Objects.Values.First().Data ?? ImmutableSortedDictionary<string, byte[]>.Empty,
+    };
+
+    private void FollowSecrets(CancellationToken cancellationToken)
+    {
+        foreach (var name in _secrets.Keys.Except(SecretNames).ToList())
+        {
+            _secrets.Remove(name, out var unused);
+            unused!.Stop();
+        }
+        foreach (var name in SecretNames.Except(_secrets.Keys).ToList())
+        {
+            // The peer's status says what is wrong with its Secret.
+            var informer = new Informer<SecretObject, SecretObject>(
+                api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, _ => { }, jitter);
+            var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            _secrets[name] = new FollowedSecret(informer, stop);
+            _ = TaskGroup.RunAsync(term => [informer.Changed.SubscribeAsync(Changed.Raise, term), informer.RunAsync(term)], stop.Token);
+        }
+        Changed.Raise();
+    }
+
+    private sealed record FollowedSecret(Informer<SecretObject, SecretObject> Informer, CancellationTokenSource Source)
+    {
+        public void Stop()
+        {
+            Source.Cancel();
+            Source.Dispose();
+        }
+    }
+}

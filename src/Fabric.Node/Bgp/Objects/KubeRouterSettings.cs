@@ -1,0 +1,115 @@
+using System.Collections.Immutable;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using YamlDotNet.Core;
+using YamlDotNet.RepresentationModel;
+using static Fabric.Node.Bgp.Objects.BgpFields;
+
+namespace Fabric.Node.Bgp.Objects;
+
+/// <summary>What kube-router's annotations say on a Node.</summary>
+/// <param name="Asn">Replaces the local AS of every peer.</param>
+internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<string> Communities, ImmutableArray<uint> Prepend)
+{
+    /// <summary>Stands for the annotations where the name of a BGPAdvertisement is shown.</summary>
+    public const string Name = "kube-router";
+
+    private const string Prefix = "kube-router.io/";
+
+    /// <summary>kube-router's default for <c>--cluster-asn</c>.</summary>
+    private const uint DefaultAsn = 64_512;
+
+    private const int MaxPeersBytes = 16 * 1024;
+
+    /// <summary>Whether a Service's annotation turns the advertisement of an address on or off; null without one.</summary>
+    public static bool? IsAdvertised(ObjectMeta service, BgpRouteKind kind) =>
+        service.Annotations?.GetValueOrDefault($"{Prefix}service.advertise.{Names.Of(kind)}") is { } text && bool.TryParse(text, out var isOn) ? isOn : null;
+
+    /// <param name="faults">Receives a sentence for each annotation that is invalid, and so ignored.</param>
+    public static KubeRouterSettings Of(ObjectMeta node, ICollection<string> faults)
+    {
+        var asn = Try(() => Text("node.asn") is { } text ? BgpFields.Asn($"{Prefix}node.asn", text) : (uint?)null, null);
+        return new KubeRouterSettings(asn,
+            Try(() => [.. (Text("peers") is { } yaml ? PeersIn(yaml) : ListedPeers()).Select(peer => NeighborOf(peer, asn ?? DefaultAsn))],
+                ImmutableArray<BgpNeighbor>.Empty),
+            Try(() => BgpFields.Communities($"{Prefix}node.bgp.communities", List("node.bgp.communities")), []),
+            Try(() => Text("path-prepend.as") is not { } text ? [] : ImmutableArray.CreateRange(Enumerable.Repeat(BgpFields.Asn($"{Prefix}path-prepend.as", text),
+                (int)Number($"{Prefix}path-prepend.repeat-n", Text("path-prepend.repeat-n") ?? "", 0, BgpAdvertisementReader.MaxPrepend))), []));
+
+        string? Text(string name) => node.Annotations?.GetValueOrDefault(Prefix + name)?.Trim() is { Length: > 0 } text ? text : null;
+
+        string[] List(string name) => Text(name)?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+
+        // The older form has one list for each field.
+        IEnumerable<Func<string, (string Field, string? Text)>> ListedPeers() => List("peer.ips").Select((_, i) => (Func<string, (string, string?)>)(key =>
+        {
+            var name = key switch { "remoteip" => "peer.ips", "remoteasn" => "peer.asns", _ => $"peer.{key}s" };
+            return ($"{Prefix}{name}[{i}]", List(name).ElementAtOrDefault(i));
+        }));
+
+        T Try<T>(Func<T> read, T otherwise)
+        {
+            try
+            {
+                return read();
+            }
+            catch (FormatException e)
+            {
+                faults.Add($"an annotation of this Node is ignored: {e.Message}");
+                return otherwise;
+            }
+        }
+    }
+
+    private static List<Func<string, (string Field, string? Text)>> PeersIn(string yaml)
+    {
+        const string Field = $"{Prefix}peers";
+        // The parser recurses, so deep nesting would overflow the stack.
+        if (yaml.Length > MaxPeersBytes || Depth(yaml) > 2)
+            throw new FormatException($"{Field} must be a flat YAML list of at most {MaxPeersBytes} bytes");
+        try
+        {
+            var stream = new YamlStream();
+            stream.Load(new StringReader(yaml));
+            return stream.Documents is [{ RootNode: YamlSequenceNode list }] && list.All(item => item is YamlMappingNode)
+                ? [.. list.Cast<YamlMappingNode>().Select((peer, i) => (Func<string, (string, string?)>)(key =>
+                    ($"{Field}[{i}].{key}", peer.Children.TryGetValue(key, out var value) ? (value as YamlScalarNode)?.Value : null)))]
+                : throw new FormatException($"{Field} must be a YAML list of peers, each with remoteip and remoteasn");
+        }
+        catch (Exception e) when (e is YamlException or ArgumentException)
+        {
+            // The parser's message may quote a password.
+            throw new FormatException($"{Field} is not valid YAML");
+        }
+    }
+
+    private static int Depth(string yaml)
+    {
+        var (parser, depth, deepest) = (new Parser(new StringReader(yaml)), 0, 0);
+        try
+        {
+            // The stream and its document are two levels.
+            while (parser.MoveNext())
+                deepest = Math.Max(deepest, depth += parser.Current!.NestingIncrease);
+        }
+        catch (Exception e) when (e is YamlException or InvalidOperationException)
+        {
+            throw new FormatException($"{Prefix}peers is not valid YAML");
+        }
+        return deepest - 2;
+    }
+
+    private static BgpNeighbor NeighborOf(Func<string, (string Field, string? Text)> peer, uint localAsn)
+    {
+        var (ip, asn, port, source, password) = (peer("remoteip"), peer("remoteasn"), peer("port"), peer("localip"), peer("password"));
+        var address = Address(ip.Field, ip.Text ?? "");
+        return new BgpNeighbor($"{Name}/{address}", address, null, BgpFields.Asn(asn.Field, asn.Text ?? ""), localAsn)
+        {
+            Families = [address.IsV6],
+            Port = port.Text is { Length: > 0 } ? Number(port.Field, port.Text, 1, ushort.MaxValue) : BgpNeighbor.DefaultPort,
+            Source = source.Text is { Length: > 0 } ? Address(source.Field, source.Text) : null,
+            Password = password.Text is not { Length: > 0 } ? null : System.Buffers.Text.Base64.IsValid(password.Text)
+                ? Password(password.Field, Convert.FromBase64String(password.Text)) : throw new FormatException($"{password.Field} must be base64"),
+        };
+    }
+}

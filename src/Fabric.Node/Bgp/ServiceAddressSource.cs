@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Node.Bgp.Objects;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Bgp;
+
+/// <summary>The Services' addresses, and where they have endpoints.</summary>
+internal sealed record ServiceAddresses(ImmutableSortedDictionary<ObjectKey, RoutableService> Services, ImmutableDictionary<ObjectKey, SliceSummary> Slices)
+{
+    public static ServiceAddresses None { get; } =
+        new(ImmutableSortedDictionary<ObjectKey, RoutableService>.Empty, ImmutableDictionary<ObjectKey, SliceSummary>.Empty);
+}
+
+internal sealed record RoutableService(ImmutableSortedDictionary<string, string>? Labels, ImmutableArray<RoutableAddress> Addresses)
+{
+    public static RoutableService Of(ServiceObject service)
+    {
+        var spec = service.Spec ?? new ServiceSpec();
+        var ingress = spec is { Type: "LoadBalancer", LoadBalancerClass: null or "" or "fabric.cni.dev/load-balancer" }
+            ? service.Status?.LoadBalancer?.Ingress ?? [] : [];
+        return new RoutableService(service.Metadata.Labels,
+        [
+            .. Parse(BgpRouteKind.LoadBalancerIP, ingress.Where(i => i.IpMode != "Proxy").Select(i => i.Ip), spec.ExternalTrafficPolicy),
+            .. Parse(BgpRouteKind.ExternalIP, spec.ExternalIPs ?? [], spec.ExternalTrafficPolicy),
+            .. Parse(BgpRouteKind.ClusterIP, spec.ClusterIPs ?? [], spec.InternalTrafficPolicy),
+        ]);
+
+        IEnumerable<RoutableAddress> Parse(BgpRouteKind kind, IEnumerable<string?> texts, string? policy) => texts
+            .Select(text => IpAddress.TryParse(text, null, out var address)
+                ? new RoutableAddress(address, kind, policy == "Local", KubeRouterSettings.IsAdvertised(service.Metadata, kind)) : null)
+            .OfType<RoutableAddress>();
+    }
+}
+
+/// <param name="IsLocal">Whether its traffic policy is Local.</param>
+/// <param name="Annotated">What kube-router's annotation says; null without one.</param>
+internal sealed record RoutableAddress(IpAddress Address, BgpRouteKind Kind, bool IsLocal, bool? Annotated);
+
+/// <param name="IsServing">Whether an endpoint takes connections, on any node, even if it terminates.</param>
+/// <param name="IsReadyHere">Whether an endpoint on this node is ready.</param>
+internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing, bool IsReadyHere)
+{
+    public static SliceSummary? Of(EndpointSliceObject slice, NodeName node) =>
+        slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { } service ? null : new SliceSummary(
+            new ObjectKey(slice.Metadata.Namespace, service), slice.AddressType == "IPv6",
+            (slice.Endpoints ?? []).Any(e => (e.Conditions?.Serving ?? e.Conditions?.Ready) != false || e.Conditions?.Ready == true),
+            (slice.Endpoints ?? []).Any(e => e.NodeName == node.Value && e.Conditions?.Ready != false));
+}
+
+/// <summary>Follows Services and EndpointSlices, from the first time that they are needed. Lives on the event loop.</summary>
+internal sealed class ServiceAddressSource
+{
+    private readonly Informer<ServiceObject, RoutableService> _services;
+    private readonly Informer<EndpointSliceObject, SliceSummary?> _slices;
+    private readonly AsyncSignal _needed = new();
+
+    // Most changes of endpoints change no summary, and then this stays the same object.
+    private ImmutableDictionary<ObjectKey, SliceSummary> _summaries = ServiceAddresses.None.Slices;
+
+    public ServiceAddressSource(IKubernetesApi api, NodeOptions options, TimeProvider time, AgentLog log, Func<double> jitter)
+    {
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, RoutableService.Of, time, log.Warn, jitter);
+        _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, slice => SliceSummary.Of(slice, options.NodeName), time, log.Warn, jitter)
+        {
+            Told = (key, summary) => _summaries = summary is null ? _summaries.Remove(key) : _summaries.SetItem(key, summary),
+        };
+    }
+
+    /// <returns>Null until all have been read.</returns>
+    public ServiceAddresses? Read()
+    {
+        _needed.Set();
+        return _services.HasSynced && _slices.HasSynced ? new ServiceAddresses(_services.Objects, _summaries) : null;
+    }
+
+    public async Task RunAsync(Action changed, CancellationToken cancellationToken)
+    {
+        await _needed.WaitAsync(cancellationToken);
+        await TaskGroup.RunAsync(term =>
+            [_services.Changed.SubscribeAsync(changed, term), _slices.Changed.SubscribeAsync(changed, term), _services.RunAsync(term), _slices.RunAsync(term)],
+            cancellationToken);
+    }
+}

@@ -1,0 +1,48 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Routing;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Node.Routing;
+
+/// <summary>Gives running pods on the default network the MTU of a new routing mode. A pod whose configuration asks for another MTU keeps it.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class PodMtuReconciler(IDirectNetwork network, LinkReconciler links, NodeFold fold, IEntityHost host, AgentLog log)
+{
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
+    /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
+    /// <exception cref="Datapath.Drivers.KernelException">The kernel refuses.</exception>
+    public async Task<bool> ChangeAsync(int fromBytes, int toBytes, CancellationToken cancellationToken)
+    {
+        if (fromBytes == toBytes)
+            return true;
+        foreach (var port in Following().Where(port => port.Stage == PortStage.Ready).ToList())
+            await ChangeAsync(port, fromBytes, toBytes, cancellationToken);
+        return Following().All(port => port.Request!.MtuBytes == toBytes);
+
+        IEnumerable<PortState> Following() => fold.State.Ports.Values.Where(port =>
+            port is { Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready, IsOrphaned: false }
+            && port.Request is { Virtual: null, UserBridge: null } request && (request.MtuBytes == fromBytes || request.MtuBytes == toBytes));
+    }
+
+    private async Task ChangeAsync(PortState port, int fromBytes, int toBytes, CancellationToken cancellationToken)
+    {
+        var attachment = port.Request!.Attachment;
+        links.Changing.Add(attachment);
+        try
+        {
+            var answer = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
+            if (answer is AskResult.Replied { Reply: Port.Reply.Attached { State.Request: { } request } }
+                && !await network.ResizeAsync(request, fromBytes, cancellationToken))
+                log.Warn($"the pod of {attachment} keeps the MTU {fromBytes}, because its network namespace can't be opened: restart it");
+        }
+        finally
+        {
+            links.Changing.Remove(attachment);
+        }
+    }
+}

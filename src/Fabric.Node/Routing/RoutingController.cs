@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Routing;
+
+/// <summary>Takes the node to the routing mode of its options, and keeps the journal's paths equal to what the probes find.</summary>
+/// <remarks>
+/// A node accepts direct packets before it replies to probes, and until all peers have had time to stop sending them. So a change of the mode loses no
+/// packet. Each step is journalled, and a restarted agent continues with the next one. Lives on the event loop.
+/// </remarks>
+/// <param name="areAllAgentsUp">Only a running agent changes its node's paths.</param>
+internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEntityHost host, Reconciler reconciler, GatewayReconciler gateway,
+    PathProber prober, PodMtuReconciler pods, Func<bool> areAllAgentsUp, TimeProvider time, AgentLog log) : IAgentPart
+{
+    private const int MaxPathsPerEvent = 200;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500), WriteTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly RoutingMode _mode = node.Options.RoutingMode;
+
+    private readonly SliceWriter<RoutingState, RoutingChanged> _journal =
+        new(host, fold, RoutingChanged.Stream(node.Options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+
+    private long _allUpSince = time.GetTimestamp();
+
+    /// <summary>Why the last step failed; null if it did not.</summary>
+    public string? Fault { get; private set; }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (_mode != RoutingMode.Tunnel || fold.State.Bridge.Configured?.DirectMtuBytes is not null)
+        {
+            if (fold.State.Bridge.Configured is { } bridge && reconciler.IsInStep)
+                Note(await TryStepAsync(bridge, cancellationToken));
+            await Task.Delay(Tick, time, cancellationToken);
+        }
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+
+    private async Task<string?> TryStepAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return _mode == RoutingMode.Tunnel ? await ReturnToTunnelsAsync(bridge, cancellationToken) : await RouteDirectlyAsync(bridge, cancellationToken);
+        }
+        catch (KernelException e)
+        {
+            return e.Message;
+        }
+    }
+
+    private async Task<string?> RouteDirectlyAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        var mtu = node.Options.MtuBytes ?? node.MtuBytes + node.Options.OverheadBytes;
+        if (bridge.DirectMtuBytes != mtu)
+            return await SetDirectMtuAsync(bridge, mtu);
+        await gateway.WhenSetAsync(cancellationToken);
+        if (_journal.State.Mode == RoutingMode.Tunnel && !await pods.ChangeAsync(bridge.MtuBytes, mtu, cancellationToken))
+            return null;
+        if (_journal.State.Mode != _mode)
+            return await WriteAsync([]);
+        return await WriteAsync(await prober.ProbeDueAsync(fold.State, cancellationToken));
+    }
+
+    private async Task<string?> ReturnToTunnelsAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    {
+        if (await WriteAsync([]) is { } fault)
+            return fault;
+        if (!areAllAgentsUp())
+            _allUpSince = time.GetTimestamp();
+        if (time.GetElapsedTime(_allUpSince) < PathProber.DetectionTime(fold.State))
+            return null;
+        return await pods.ChangeAsync(bridge.PodMtuBytes, bridge.MtuBytes, cancellationToken) ? await SetDirectMtuAsync(bridge, null) : null;
+    }
+
+    private async Task<string?> SetDirectMtuAsync(BridgeEvent.BridgeConfigured bridge, int? mtu) =>
+        await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetDirectMtu(mtu), new AskContext(CorrelationId.None, WriteTimeout))
+            is not AskResult.Replied and var answer ? $"the journal does not take the bridge's configuration: {answer}" : null;
+
+    private async Task<string?> WriteAsync(ImmutableArray<PeerRoute> found)
+    {
+        var before = _journal.State;
+        var fault = await _journal.WriteAsync(state => ChangesFrom(state, found));
+        if (before.Mode != _journal.State.Mode)
+            log.Info($"the routing mode is {Names.Of(_mode)} now");
+        foreach (var path in found.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
+            log.Info($"{path}");
+        return fault is null ? null : $"the journal does not take the paths to peers, so the previous ones stay in effect: {fault}";
+    }
+
+    private IEnumerable<RoutingChanged> ChangesFrom(RoutingState state, ImmutableArray<PeerRoute> found)
+    {
+        var peers = fold.State.Tunnels;
+        ImmutableArray<Cidr> removed =
+        [
+            .. state.Paths.Values.Where(path => _mode == RoutingMode.Tunnel || peers.GetValueOrDefault(path.Peer)?.PodCidrs.Contains(path.PodCidr) != true)
+                .Select(path => path.PodCidr),
+        ];
+        if (state.Mode != _mode || !removed.IsEmpty)
+            yield return new RoutingChanged(_mode, [], removed);
+        foreach (var changed in found.Where(path => path != state.Paths.GetValueOrDefault(path.PodCidr)).Chunk(MaxPathsPerEvent))
+            yield return new RoutingChanged(_mode, [.. changed], []);
+    }
+
+    private void Note(string? fault)
+    {
+        if (fault is not null && fault != Fault)
+            log.Warn($"direct routing: {fault}");
+        Fault = fault;
+    }
+}

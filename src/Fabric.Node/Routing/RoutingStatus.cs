@@ -1,0 +1,39 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Routing;
+
+/// <summary>Direct routing in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
+internal sealed class RoutingStatus(NodeOptions options, RoutingController controller) : IFactSource, IMetricSource
+{
+    private const string Condition = "DirectRouting";
+
+    public NodeFacts AddTo(NodeFacts facts)
+    {
+        if (options.RoutingMode == RoutingMode.Tunnel)
+        {
+            return facts.State.Bridge.Configured?.DirectMtuBytes is null ? facts
+                : facts.WithConditions(controller.Fault ?? "this node returns to tunnels: it accepts direct packets until all agents have been up for a while");
+        }
+        var paths = facts.State.Routing.Paths.Values.ToLookup(path => path.Kind);
+        var fault = controller.Fault ?? Explain([.. paths[PathKind.Fallback]]);
+        return facts.WithConditions(fault).WithObjectCondition(fault is null
+            ? new NodeCondition(Condition, true, "Direct", $"{paths[PathKind.Direct].Count()} pod CIDRs of peers are routed directly")
+            : new NodeCondition(Condition, false, controller.Fault is null ? "ProbesFail" : "NotSetUp", fault));
+    }
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        var state = facts.State;
+        var paths = state.Tunnels.Values.SelectMany(t => t.PodCidrs.Select(cidr => state.Routing.PathTo(t.Peer, cidr)?.Kind ?? PathKind.Tunnel)).ToList();
+        metrics.Set("fabric_peer_paths", "Pod CIDRs of peers by their path: direct, tunnel, or fallback to the tunnel after failed probes.", "path",
+            Enum.GetValues<PathKind>().Select(kind => (Names.Of(kind), (double)paths.Count(path => path == kind))));
+        return Task.CompletedTask;
+    }
+
+    private string? Explain(PeerRoute[] failed) => failed is not [var first, .. var others] ? null
+        : $"{first}{(others.Length > 0 ? $"; so are {others.Length} more (fabric mesh)" : "")}. Check that the peer is up and has the same routing-mode, and "
+            + $"that the underlay {(options.RoutingMode == RoutingMode.Native ? "routes the pod CIDRs and " : "")}lets packets with pod addresses pass";
+}
