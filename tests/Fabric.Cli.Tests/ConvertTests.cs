@@ -40,8 +40,40 @@ public sealed class ConvertTests
         Assert.Contains("today's namespaces", Assert.Single(conversion.Warnings), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Peers_and_BGP_advertisements_are_converted_with_what_they_refer_to()
+    {
+        var conversion = Convert(Pool("a", "addresses: [192.0.2.1/32]"),
+            "{kind: BGPPeer, metadata: {name: tor}, spec: {myASN: 4200000001, peerASN: 64512, peerAddress: 10.0.0.1, holdTime: 1m30s, bfdProfile: fast}}",
+            "{kind: BFDProfile, metadata: {name: fast}, spec: {receiveInterval: 100, transmitInterval: 150}}",
+            "{kind: Community, spec: {communities: [{name: quiet, value: '65535:65282'}]}}",
+            "{kind: BGPAdvertisement, metadata: {name: all}, spec: {peers: [tor], communities: [quiet, 'large:1:2:3'], aggregationLength: 32}}");
+
+        Assert.Equal(
+            [
+                """{"address":"10.0.0.1","peerASN":64512,"localASN":4200000001,"holdTimeSeconds":90,"bfd":{"intervalMilliseconds":150,"multiplier":3}}""",
+                """{"advertise":["LoadBalancerIP"],"addressPools":["a"],"peerSelector":{"matchExpressions":"""
+                + """[{"key":"fabric.cni.dev/peer","operator":"In","values":["tor"]}]},"communities":["65535:65282","1:2:3"]}""",
+            ],
+            conversion.Run().Skip(1).Select(made => made["spec"]!.ToJsonString()));
+        Assert.Empty(conversion.Warnings.Concat(conversion.Errors));
+    }
+
     [Theory]
-    [InlineData("addresses: [192.0.2.1/32]", "{kind: BGPAdvertisement}", "only by BGP")]
+    [InlineData("BGPPeer", "myASN: 1, password: hunter2", "only from Secrets")]
+    [InlineData("BGPPeer", "myASN: 1, vrf: red", "VRF")]
+    [InlineData("BGPPeer", "myASN: 1, bfdProfile: fast", "BFDProfile fast is not in the input")]
+    [InlineData("BGPAdvertisement", "aggregationLength: 24", "single addresses")]
+    [InlineData("BGPAdvertisement", "communities: [quiet]", "'quiet' is not the name of a Community")]
+    public void A_BGP_object_without_an_equivalent_is_left_out_and_named(string kind, string spec, string reason)
+    {
+        var conversion = Convert(Pool("a", "addresses: [192.0.2.1/32]"), $"{{kind: {kind}, metadata: {{name: b}}, spec: {{{spec}}}}}");
+
+        Assert.Single(conversion.Run());
+        Assert.Contains(reason, Assert.Single(conversion.Errors), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("addresses: [192.0.2.1/33]", Layer2, "'192.0.2.1/33' is neither a CIDR nor FIRST-LAST")]
     [InlineData("addresses: [10.0.0.0/8], avoidBuggyIPs: true", Layer2, "more than 64 ranges")]
     [InlineData("addresses: [192.0.2.1/32], serviceAllocation: {serviceSelectors: [{matchLabels: {a: b}}, {matchLabels: {c: d}}]}", Layer2, "one selector")]

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using YamlDotNet.Serialization;
@@ -10,7 +11,8 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
 {
     public const string Name = "convert";
 
-    private const string MetalLbKinds = "ipaddresspools.metallb.io,l2advertisements.metallb.io,bgpadvertisements.metallb.io,namespaces";
+    private const string MetalLbKinds = "ipaddresspools.metallb.io,l2advertisements.metallb.io,bgpadvertisements.metallb.io,bgppeers.metallb.io,"
+        + "bfdprofiles.metallb.io,communities.metallb.io,namespaces";
 
     private readonly Option<string[]> _files = new("--filename", "-f")
     {
@@ -20,7 +22,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
     public Command Make(Action<Command, string[]> examples)
     {
         var metalLb = new Command("metallb",
-            "Prints an AddressPool for each of MetalLB's IPAddressPools, and changes nothing. Exit code 1: a pool can't be converted, and is left out.") { _files };
+            "Prints Fabric's objects for MetalLB's pools, BGP peers and advertisements, and changes nothing. Exit code 1: one can't be converted, and is left out.") { _files };
         metalLb.SetAction(RunAsync);
         var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
         string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];
@@ -73,7 +75,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         JsonArray items => items.Select(Plain).ToList(),
         _ => node?.GetValueKind() switch
         {
-            JsonValueKind.Number => (int)node,
+            JsonValueKind.Number => long.Parse(node.ToJsonString(), CultureInfo.InvariantCulture),
             JsonValueKind.True or JsonValueKind.False => (bool)node,
             _ => (string?)node,
         },

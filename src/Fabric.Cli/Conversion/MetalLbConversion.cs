@@ -6,7 +6,7 @@ using Fabric.Kubernetes;
 namespace Fabric.Cli;
 
 /// <summary>
-/// Turns MetalLB's pools and their layer 2 advertisements into AddressPools. A pool is left out rather than made available to more Services or nodes.
+/// Turns MetalLB's objects into Fabric's. A pool is left out rather than made available to more Services or nodes.
 /// </summary>
 internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
 {
@@ -14,7 +14,7 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>Why pools are left out.</summary>
+    /// <summary>Why objects are left out.</summary>
     public List<string> Errors { get; } = [];
 
     /// <exception cref="CommandException">The input has no pool.</exception>
@@ -25,36 +25,46 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
             throw new CommandException(ExitCode.Usage,
                 "there is no IPAddressPool. MetalLB before 0.13 has a ConfigMap instead: convert that with MetalLB's configmaptocrs first");
         }
-        var pools = new List<JsonObject>();
-        foreach (var pool in _objects["IPAddressPool"])
+        var pools = Convert("IPAddressPool", "pool", AddressPoolObject.Resource.Kind, pool =>
+            JsonSerializer.SerializeToNode(new AddressPoolObject(new ObjectMeta(), SpecOf(pool)), AddressPoolObject.Resource.Json)!["spec"]!.DeepClone());
+        var converted = _objects["IPAddressPool"].Where(pool => pools.Exists(made => $"{made["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
+        var bgp = new MetalLbBgp(_objects, Warnings);
+        var peers = Convert("BGPPeer", "peer", "BGPPeer", bgp.Peer);
+        peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
+        return
+        [
+            .. pools, .. peers,
+            .. Convert("BGPAdvertisement", "advertisement", "BGPAdvertisement", advertisement => bgp.Advertisement(advertisement.Spec ?? new MetalLbSpec(),
+                [.. converted.Where(pool => Selects(advertisement.Spec ?? new MetalLbSpec(), pool)).Select(pool => pool.Metadata!.Name!)])),
+        ];
+    }
+
+    private List<JsonObject> Convert(string from, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
+    {
+        var made = new List<JsonObject>();
+        foreach (var o in _objects[from])
         {
             try
             {
-                var made = JsonSerializer.SerializeToNode(
-                    new AddressPoolObject(new ObjectMeta(pool.Metadata?.Name ?? throw new FormatException("it has no name")), SpecOf(pool)),
-                        AddressPoolObject.Resource.Json)!;
-                pools.Add(new JsonObject
+                made.Add(new JsonObject
                 {
-                    ["apiVersion"] = AddressPoolObject.Resource.ApiVersion, ["kind"] = AddressPoolObject.Resource.Kind,
-                    ["metadata"] = made["metadata"]!.DeepClone(), ["spec"] = made["spec"]!.DeepClone(),
+                    ["apiVersion"] = AddressPoolObject.Resource.ApiVersion, ["kind"] = kind,
+                    ["metadata"] = new JsonObject { ["name"] = o.Metadata?.Name ?? throw new FormatException("it has no name") }, ["spec"] = specOf(o),
                 });
             }
             catch (FormatException e)
             {
-                Errors.Add($"pool {pool.Metadata?.Name} is left out: {e.Message}");
+                Errors.Add($"{noun} {o.Metadata?.Name} is left out: {e.Message}");
             }
         }
-        return pools;
+        return made;
     }
 
     private AddressPoolSpec SpecOf(MetalLbObject pool)
     {
         var (name, spec) = (pool.Metadata!.Name!, pool.Spec ?? new MetalLbSpec());
         var layer2 = Advertisements("L2Advertisement", pool);
-        if (Advertisements("BGPAdvertisement", pool).Count > 0)
-            Warnings.Add(layer2.Count == 0
-                ? throw new FormatException("it is announced only by BGP, which Fabric lacks") : $"pool {name}: its BGP advertisement is not converted");
-        else if (layer2.Count == 0)
+        if (layer2.Count == 0 && Advertisements("BGPAdvertisement", pool).Count == 0)
             Warnings.Add($"pool {name} has no L2Advertisement here, but Fabric announces every pool");
         if (layer2.Exists(a => a.ServiceSelectors is [_, ..]))
             throw new FormatException("its L2Advertisement selects Services, and Fabric announces all Services of a pool");
@@ -69,12 +79,12 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
             Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
     }
 
-    /// <summary>An advertisement that names no pool applies to all.</summary>
     private List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
-    [
-        .. _objects[kind].Select(a => a.Spec ?? new MetalLbSpec()).Where(a => a is { IpAddressPools: null or [], IpAddressPoolSelectors: null or [] }
-            || (a.IpAddressPools ?? []).Contains(pool.Metadata!.Name!) || (a.IpAddressPoolSelectors ?? []).Any(s => s?.Matches(pool.Metadata!.Labels) == true)),
-    ];
+        [.. _objects[kind].Select(a => a.Spec ?? new MetalLbSpec()).Where(a => Selects(a, pool))];
+
+    /// <summary>An advertisement that names no pool applies to all.</summary>
+    private static bool Selects(MetalLbSpec a, MetalLbObject pool) => a is { IpAddressPools: null or [], IpAddressPoolSelectors: null or [] }
+        || (a.IpAddressPools ?? []).Contains(pool.Metadata!.Name!) || (a.IpAddressPoolSelectors ?? []).Any(s => s?.Matches(pool.Metadata!.Labels) == true);
 
     private ImmutableArray<string>? NamespacesOf(string pool, ServiceAllocation? allocation)
     {
@@ -95,7 +105,7 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
         : 1 + _objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
 
     /// <summary>MetalLB's lists match if any selector does. One selector can say that only for values of the same label.</summary>
-    private static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)
+    public static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)
     {
         if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))
             return null;
@@ -116,7 +126,7 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
     private static MetalLbObject? Read(JsonElement o)
     {
         if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind)
-            || $"{kind}" is not ("IPAddressPool" or "L2Advertisement" or "BGPAdvertisement" or "Namespace"))
+            || $"{kind}" is not ("IPAddressPool" or "L2Advertisement" or "BGPAdvertisement" or "BGPPeer" or "BFDProfile" or "Community" or "Namespace"))
             return null;
         try
         {

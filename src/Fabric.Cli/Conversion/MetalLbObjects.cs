@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
@@ -9,16 +10,22 @@ internal sealed record MetalLbObject(string? Kind, MetalLbMetadata? Metadata, Me
 
 internal sealed record MetalLbMetadata(string? Name, ImmutableSortedDictionary<string, string>? Labels);
 
-/// <summary>The fields of an IPAddressPool, and those of an L2Advertisement or BGPAdvertisement.</summary>
+/// <summary>The fields of all of MetalLB's kinds.</summary>
 internal sealed record MetalLbSpec(
     ImmutableArray<string>? Addresses = null, bool? AutoAssign = null, bool AvoidBuggyIPs = false, ServiceAllocation? ServiceAllocation = null,
     ImmutableArray<string>? IpAddressPools = null, ImmutableArray<ObjectSelector>? IpAddressPoolSelectors = null,
-    ImmutableArray<ObjectSelector>? NodeSelectors = null, ImmutableArray<ObjectSelector>? ServiceSelectors = null, ImmutableArray<string>? Interfaces = null);
+    ImmutableArray<ObjectSelector>? NodeSelectors = null, ImmutableArray<ObjectSelector>? ServiceSelectors = null, ImmutableArray<string>? Interfaces = null,
+    ImmutableArray<string>? Peers = null, ImmutableArray<JsonElement>? Communities = null, long? LocalPref = null, int? AggregationLength = null,
+    int? AggregationLengthV6 = null, long? MyASN = null, long? PeerASN = null, string? DynamicASN = null, string? PeerAddress = null, string? Interface = null,
+    long? PeerPort = null, string? HoldTime = null, string? SourceAddress = null, string? RouterID = null, string? Password = null,
+    MetalLbMetadata? PasswordSecret = null, string? BfdProfile = null, bool EbgpMultiHop = false, bool EnableGracefulRestart = false,
+    bool DualStackAddressFamily = false, string? Vrf = null, long? ReceiveInterval = null, long? TransmitInterval = null, long? DetectMultiplier = null);
 
 /// <param name="Priority">The lowest is used first, and 0 last.</param>
 internal sealed record ServiceAllocation(int Priority = 0, ImmutableArray<string>? Namespaces = null, ImmutableArray<ObjectSelector>? NamespaceSelectors = null,
     ImmutableArray<ObjectSelector>? ServiceSelectors = null);
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = false)]
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = false,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(MetalLbObject))]
 internal sealed partial class MetalLbJson : JsonSerializerContext;
