@@ -22,6 +22,7 @@ matrix=(
   Fabric.EndToEnd.TunnelTests
   Fabric.EndToEnd.FlannelTests
   Fabric.EndToEnd.NetworkPolicyTests
+  Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp}Tests
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,ServiceConnection,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests
 )

@@ -143,7 +143,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
     private void MustConvertMetalLbPools()
     {
         foreach (var (kind, plural) in ((string, string)[])[("IPAddressPool", "ipaddresspools"), ("L2Advertisement", "l2advertisements"),
-            ("BGPAdvertisement", "bgpadvertisements")])
+            ("BGPAdvertisement", "bgpadvertisements"), ("BGPPeer", "bgppeers"), ("BFDProfile", "bfdprofiles"), ("Community", "communities")])
         {
             lab.Cluster.Apply($$$"""
                 apiVersion: apiextensions.k8s.io/v1

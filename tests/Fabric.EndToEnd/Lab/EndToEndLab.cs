@@ -49,7 +49,7 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     /// <summary>One more node of the same cluster, its agent not started; the caller disposes it.</summary>
     public EndToEndNode NewNode()
     {
-        var node = new EndToEndNode(_underlay!, _folder!, options.ToDictionary(o => o.Name, o => o.Value));
+        var node = new EndToEndNode(UnderlayOf(_nodes.Count), _folder!, options.ToDictionary(o => o.Name, o => o.Value));
         Prepare(node);
         return node;
     }
@@ -70,6 +70,9 @@ public abstract class EndToEndLab(int nodeCount, params (string Name, string Val
     protected virtual void StartStore(LabUnderlay underlay)
     {
     }
+
+    /// <summary>The wire of the node at a position of <see cref="Nodes"/>.</summary>
+    protected virtual LabUnderlay UnderlayOf(int position) => Underlay;
 
     /// <summary>What a node's machine needs before its agent starts.</summary>
     protected virtual void Prepare(EndToEndNode node)

@@ -9,6 +9,7 @@ internal sealed class OpenConnection(Socket client, Socket server) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
+    /// <param name="port">0: any.</param>
     public static async Task<OpenConnection> OpenAsync(LabNamespace from, LabNamespace to, string address, int port)
     {
         var target = new IPEndPoint(IPAddress.Parse(address), port);
@@ -16,7 +17,7 @@ internal sealed class OpenConnection(Socket client, Socket server) : IDisposable
         listener.Bind(target);
         listener.Listen();
         var client = SocketIn(from);
-        await client.ConnectAsync(target).WaitAsync(Timeout);
+        await client.ConnectAsync(listener.LocalEndPoint!).WaitAsync(Timeout);
         return new OpenConnection(client, await listener.AcceptAsync().WaitAsync(Timeout));
 
         Socket SocketIn(LabNamespace network)
@@ -26,12 +27,12 @@ internal sealed class OpenConnection(Socket client, Socket server) : IDisposable
         }
     }
 
-    public async Task MustWorkAsync()
+    public async Task MustWorkAsync(int bytes = 1)
     {
         foreach (var (sender, receiver) in ((Socket, Socket)[])[(client, server), (server, client)])
         {
-            await sender.SendAsync(new byte[1]);
-            Assert.Equal(1, await receiver.ReceiveAsync(new byte[1]).WaitAsync(Timeout));
+            await using var stream = new NetworkStream(receiver);
+            await Task.WhenAll(sender.SendAsync(new byte[bytes]), stream.ReadExactlyAsync(new byte[bytes]).AsTask()).WaitAsync(Timeout);
         }
     }
 

@@ -21,6 +21,8 @@ internal static class Shipped
 
     public static string OvsImage { get; } = Path.Combine(LabCheckout.Out, "fabric-ovs-image.tar");
 
+    public static string FrrImage { get; } = Path.Combine(LabCheckout.Out, "fabric-frr-image.tar");
+
     /// <summary>The newest Debian package; null if none has been built.</summary>
     public static string? Package { get; } =
         Directory.Exists(LabCheckout.Out) ? Directory.GetFiles(LabCheckout.Out, "fabric-node_*.deb").MaxBy(File.GetLastWriteTimeUtc) : null;

@@ -13,6 +13,10 @@ public sealed class MonitoringLab() : KubernetesLab(2, isStore: false, ("cluster
 {
     internal List<SmallDisk> Disks { get; } = [];
 
+    internal LabFrr? Speaker { get; set; }
+
+    internal LabBird? Router { get; set; }
+
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
@@ -24,6 +28,8 @@ public sealed class MonitoringLab() : KubernetesLab(2, isStore: false, ("cluster
         foreach (var node in Nodes)
             node.Agent?.Kill();
         Disks.ForEach(disk => disk.Dispose());
+        Speaker?.Dispose();
+        Router?.Dispose();
     }
 }
 
@@ -49,6 +55,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
 
         await ExhaustResourcesAsync();
         await BreakNodesAsync();
+        await BreakRoutingAsync();
         await WithPoliciesAsync();
         LeaveAnAddressUnannounced();
 
@@ -105,6 +112,24 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         lab.Underlay.SetConnected(lab.Second.Lab, connected: false);
         MustFire("FabricTunnelDown");
         lab.Underlay.SetConnected(lab.Second.Lab, connected: true);
+        MustBeQuiet();
+    }
+
+    private async Task BreakRoutingAsync()
+    {
+        var frr = lab.Speaker = new LabFrr(lab.First.Namespace);
+        (lab.First.Options["routing-mode"], lab.First.Options["bgp"], lab.First.Options["bgp-dir"]) = ("hybrid", "frr", frr.Folder);
+        lab.Server.Apply("{apiVersion: fabric.cni.dev/v1alpha1, kind: BGPPeer, metadata: {name: router}, spec: {address: 10.90.0.210, localASN: 65001}}");
+        await lab.First.CrashAndRestartAsync();
+        MustFire("FabricDirectPathDown");
+        MustFire("FabricBgpSessionDown");
+        frr.Stop();
+        MustFire("FabricBgpSpeakerDown");
+
+        frr.Start();
+        lab.Router = new LabBird(lab.Underlay.Namespace, "10.90.0.210", LabBird.Session("node", $"local as 64512; neighbor {lab.First.Lab.Address} as 65001;"));
+        lab.Second.Options["routing-mode"] = "hybrid";
+        await lab.Second.CrashAndRestartAsync();
         MustBeQuiet();
     }
 
