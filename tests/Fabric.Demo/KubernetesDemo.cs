@@ -50,7 +50,11 @@ internal sealed class KubernetesDemo(Report report)
             await new PolicyChapter(report, api, cancellationToken).RunAsync(_nodes);
             report.Heading("5. The node that announces a LoadBalancer IP dies");
             await new AddressChapter(report, api, wire, cancellationToken).RunAsync(_nodes, _pods, node => node.StartAgent(WithoutKubeProxy));
-            await KillAsync(cancellationToken);
+            report.Heading("6. Pods are routed without tunnels, and a router learns a LoadBalancer IP by BGP");
+            using var routing = new RoutingChapter(report, api, wire, ServerAddress, cancellationToken);
+            void Restart(KubernetesNode node) => node.StartAgent([.. WithoutKubeProxy, .. routing.OptionsOf(node)]);
+            await routing.RunAsync(_nodes, _pods, Restart);
+            await KillAsync(Restart, cancellationToken);
             await DeleteAsync(api, cancellationToken);
             return report.Verdict();
         }
@@ -121,15 +125,15 @@ internal sealed class KubernetesDemo(Report report)
         report.Expect(reached == all, string.Create(CultureInfo.InvariantCulture, $"{reached} of {all} pings answered, the first packet included"));
     }
 
-    private async Task KillAsync(CancellationToken cancellationToken)
+    private async Task KillAsync(Action<KubernetesNode> restart, CancellationToken cancellationToken)
     {
         var node = _nodes[0];
-        report.Heading($"6. The agent of {node.Name} is killed (SIGKILL) and started again");
+        report.Heading($"7. The agent of {node.Name} is killed (SIGKILL) and started again");
         var (from, to) = (_pods[^1].Sandbox, _pods[0].Sandbox);
         var ping = Task.Run(() => from.Network!.Run(
             ["ping", "-i", "0.01", "-c", "300", "-W", "2", "-n", to.Addresses[0]], null, null, TimeSpan.FromSeconds(60)), cancellationToken);
         node.KillAgent();
-        node.StartAgent(WithoutKubeProxy);
+        restart(node);
         var said = await report.DoAsync($"pinging every 10 ms, {from.Name} → {to.Name}, meanwhile", () => ping);
         report.Expect(said.Contains("300 received", StringComparison.Ordinal), "300 packets, 0 lost");
         var late = await report.DoAsync("a new pod there, as the kubelet asks for it",
@@ -159,7 +163,7 @@ internal sealed class KubernetesDemo(Report report)
     private async Task DeleteAsync(LabApi api, CancellationToken cancellationToken)
     {
         var gone = _nodes[^1];
-        report.Heading($"7. {gone.Name} is given up: its agent dies, and its Node object is deleted");
+        report.Heading($"8. {gone.Name} is given up: its agent dies, and its Node object is deleted");
         gone.KillAgent();
         await api.Admin.DeleteAsync(NodeObject.Resource, null, gone.Name, null, cancellationToken);
         var left = _nodes.Where(n => n != gone).ToList();

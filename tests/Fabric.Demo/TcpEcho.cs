@@ -39,9 +39,10 @@ internal sealed class TcpEcho : IDisposable
 
     /// <summary>Connects from a namespace and exchanges 64 KiB.</summary>
     /// <param name="within">Null: 5 s.</param>
+    /// <param name="whileOpen">Runs between the handshake and the exchange.</param>
     /// <returns>The address that the server saw; null if the connection or the exchange failed.</returns>
     public static async Task<IPAddress?> CallAsync(
-        NetworkNamespace inside, IPEndPoint server, CancellationToken cancellationToken, TimeSpan? within = null)
+        NetworkNamespace inside, IPEndPoint server, CancellationToken cancellationToken, TimeSpan? within = null, Func<Task>? whileOpen = null)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(within ?? Within);
@@ -54,6 +55,8 @@ internal sealed class TcpEcho : IDisposable
             await stream.ReadExactlyAsync(length, deadline.Token);
             var name = new byte[length[0]];
             await stream.ReadExactlyAsync(name, deadline.Token);
+            if (whileOpen is not null)
+                await whileOpen();
             var sent = new byte[Bytes];
             Random.Shared.NextBytes(sent);
             var back = new byte[Bytes];
