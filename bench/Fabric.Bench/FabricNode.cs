@@ -12,8 +12,8 @@ internal sealed class FabricNode : IDisposable
     private readonly string _program;
     private AgentProcess? _agent;
 
-    /// <summary>Of the agent, beside those that each benchmark needs.</summary>
-    private readonly string[] _options;
+    /// <summary>The first node of its cluster, which has the wire and the store.</summary>
+    private readonly FabricNode _first;
 
     /// <param name="build">The folder of another build's programs, to compare with.</param>
     /// <param name="options">Further options of the agent.</param>
@@ -23,16 +23,26 @@ internal sealed class FabricNode : IDisposable
     }
 
     public FabricNode(LabDatapath datapath, string? build, params string[] options)
+        : this(null, datapath, build, options)
     {
-        _options = options;
+    }
+
+    private FabricNode(FabricNode? first, LabDatapath datapath, string? build, IEnumerable<string> options)
+    {
+        (_first, Options) = (first ?? this, [.. options]);
         _program = build is null ? Binaries.Node : Binaries.In(build, "fabric-node");
         _folder = Directory.CreateTempSubdirectory("fab-t-bench-").FullName;
-        _underlay = LabUnderlay.Create(datapath: datapath);
+        _underlay = first?._underlay ?? LabUnderlay.Create(datapath: datapath);
         _node = LabNode.Create(_underlay);
         CniSocket = Path.Combine(_folder, "cni.sock");
         Cni = new CniPlugin(build is null ? Binaries.Cni : Binaries.In(build, "fabric-cni"),
             $$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric","agentSocket":"{{CniSocket}}" """.TrimEnd(), Calls("fabric"), null);
     }
+
+    /// <summary>Of the agent, beside those that each benchmark needs.</summary>
+    public List<string> Options { get; }
+
+    public LabUnderlay Underlay => _underlay;
 
     public CniPlugin Cni { get; }
 
@@ -42,11 +52,14 @@ internal sealed class FabricNode : IDisposable
 
     public string AdminSocket => Path.Combine(_folder, "admin.sock");
 
-    public string ClusterFile => Path.Combine(_folder, "cluster.db");
+    public string ClusterFile => Path.Combine(_first._folder, "cluster.db");
 
     public LabNode Node => _node;
 
     public AgentProcess Agent => _agent ?? throw new InvalidOperationException("the agent does not run");
+
+    /// <summary>Another node of the same cluster. Dispose it before this one.</summary>
+    public FabricNode AddPeer() => new(this, _underlay.Datapath, null, Options);
 
     /// <summary>A folder for the files of some plugin's calls.</summary>
     public string Calls(string plugin) => Directory.CreateDirectory(Path.Combine(_folder, "calls-" + plugin)).FullName;
@@ -73,10 +86,10 @@ internal sealed class FabricNode : IDisposable
         _agent?.Dispose();
         _agent = new AgentProcess(_program, _node.Namespace.Name,
         [
-            "--node-name", "bench", "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
+            "--node-name", _first == this ? "bench" : _node.Name, "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
             "--cluster-cidr", "10.128.0.0/9", "--node-prefix-length", "22", "--underlay-address", $"{_node.Address}",
             "--datapath-type", _node.Ovs.Datapath.Type, "--ovs-db", _node.Ovs.Endpoint, "--ovs-run-dir", _node.Ovs.RunFolder,
-            "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. _options,
+            "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. Options,
         ], LogPath);
     }
 
@@ -98,7 +111,8 @@ internal sealed class FabricNode : IDisposable
     {
         _agent?.Dispose();
         _node.Dispose();
-        _underlay.Dispose();
+        if (_first == this)
+            _underlay.Dispose();
         if (Environment.GetEnvironmentVariable("BENCH_KEEP") is null)
             Directory.Delete(_folder, recursive: true);
         else

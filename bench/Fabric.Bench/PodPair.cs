@@ -19,7 +19,8 @@ internal sealed class PodPair : IDisposable
     private readonly IPEndPoint _server;
     private readonly Socket _listener;
 
-    private PodPair(LabNamespace[] pods, IPAddress server)
+    /// <param name="pods">The server's and the client's. It deletes them at its end.</param>
+    public PodPair(LabNamespace[] pods, IPAddress server)
     {
         (_pods, _server) = (pods, new IPEndPoint(server, 80));
         _client = NetworkNamespace.Open(pods[1].NetnsPath);

@@ -36,6 +36,8 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("policies", true, results => PolicyBenchmark.RunAsync(results, rounds)),
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
     ("datapath", true, results => DatapathBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("routing", true, results => RoutingBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("bgp", true, results => BgpBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
     ("counts", true, KernelCountsBenchmark.RunAsync),
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
