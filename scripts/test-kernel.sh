@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# test-kernel.sh RESULTS quick|all: runs the tests of the kernel datapath, as root, once the solution and out/ are built.
+# test-kernel.sh RESULTS quick|all|routing: runs the tests of the kernel datapath, as root, once the solution and out/ are built.
 #
 # They run on this machine if its kernel has the openvswitch module, else in one guest (guest.sh). The API server runs
 # outside the guest. Writes Fabric.Kernel.trx and Fabric.Kernel.time into the directory RESULTS.
 #
-#   quick   tests/Fabric.Kernel
-#   all     also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
+#   quick     tests/Fabric.Kernel
+#   all       also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
+#   routing   the tests of routing modes and BGP, as Fabric.Kernel.Routing. They take so long in a guest that they get one of their own
 #
 #   KERNEL_FILTER=EXPRESSION   runs the tests that this filter of dotnet test selects, instead of the tier's
 set -euo pipefail
@@ -22,22 +23,23 @@ matrix=(
   Fabric.EndToEnd.TunnelTests
   Fabric.EndToEnd.FlannelTests
   Fabric.EndToEnd.NetworkPolicyTests
-  Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp}Tests
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,ServiceConnection,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests
 )
+routing=(Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp}Tests)
+
+name_of() { if [ "$1" = routing ]; then echo Fabric.Kernel.Routing; else echo Fabric.Kernel; fi; }
 
 assembly() { echo "$root/tests/$1/bin/Release/net10.0/$1.dll"; }
 
 # In namespaces of its own: starts the API server, and beside it the tests or their guest.
 run_isolated() {
   local results=$1 tier=$2 projects=(Fabric.Kernel) filter='FullyQualifiedName~Fabric.Kernel.' launcher=() command project
-  if [ "$tier" = all ]; then
-    projects+=(Fabric.Linux.Tests)
-    filter+='|Tier=kernel'
-  else
-    filter+='&Tier!=all'
-  fi
+  case $tier in
+    quick) filter+='&Tier!=all' ;;
+    all) projects+=(Fabric.Linux.Tests) filter+='|Tier=kernel' ;;
+    routing) projects=(Fabric.EndToEnd) filter=$(printf '|FullyQualifiedName~%s' "${routing[@]}" | cut -c2-) ;;
+  esac
   ip link set lo up
   mkdir -p /run/netns
   mount -t tmpfs fab-t /run/netns
@@ -50,8 +52,8 @@ run_isolated() {
     if [ "$tier" = all ]; then
       projects+=(Fabric.EndToEnd Fabric.Node.Tests)
       filter+=$(printf '|FullyQualifiedName~%s' "${matrix[@]}")
-      export GUEST_SECONDS=7200
     fi
+    if [ "$tier" != quick ]; then export GUEST_SECONDS=7200; fi
   else
     ip address add "$api_address/32" dev lo
   fi
@@ -62,7 +64,7 @@ run_isolated() {
   command=(dotnet "$(dotnet msbuild "$root/tests/Fabric.Kernel" -getProperty:MSBuildToolsPath)/vstest.console.dll")
   for project in "${projects[@]}"; do command+=("$(assembly "$project")"); done
   command+=("--TestCaseFilter:${KERNEL_FILTER:-$filter}" "--ResultsDirectory:$results" --nologo
-    '--logger:trx;LogFileName=Fabric.Kernel.trx' '--logger:console;verbosity=normal')
+    "--logger:trx;LogFileName=$(name_of "$tier").trx" '--logger:console;verbosity=normal')
   dotnet "$(assembly Fabric.KubernetesApi)" lab --address "$api_address" --service-cidr 10.96.0.0/16,fd00:10:96::/112 -- "${launcher[@]}" "${command[@]}"
 }
 
@@ -76,8 +78,8 @@ case ${1:-} in
     exit ;;
 esac
 
-if [ $# != 2 ] || [[ $2 != @(quick|all) ]]; then
-  echo 'usage: test-kernel.sh RESULTS quick|all' >&2
+if [ $# != 2 ] || [[ $2 != @(quick|all|routing) ]]; then
+  echo 'usage: test-kernel.sh RESULTS quick|all|routing' >&2
   exit 2
 fi
 mkdir -p "$1"
@@ -94,5 +96,5 @@ done
 
 began=$(now_ms) status=0
 env -i "${environment[@]}" unshare --mount --net --pid --fork --kill-child --mount-proc "$self" --isolated "$results" "$2" || status=$?
-seconds $(($(now_ms) - began)) >"$results/Fabric.Kernel.time"
+seconds $(($(now_ms) - began)) >"$results/$(name_of "$2").time"
 exit "$status"
