@@ -57,8 +57,18 @@ internal sealed class RoutingChapter(Report report, LabApi api, LabUnderlay wire
             thing.Dispose();
     }
 
-    private static bool AreDirect(IReadOnlyList<KubernetesNode> nodes) => nodes.All(node =>
-        node.Ask("mesh").Split('\n').Count(line => line.Contains("  direct  ", StringComparison.Ordinal)) == nodes.Count - 1);
+    private static bool AreDirect(IReadOnlyList<KubernetesNode> nodes)
+    {
+        try
+        {
+            return nodes.All(node => node.Ask("mesh").Split('\n').Count(line => line.Contains("  direct  ", StringComparison.Ordinal)) == nodes.Count - 1);
+        }
+        catch (LabException)
+        {
+            // An agent is still starting.
+            return false;
+        }
+    }
 
     private async Task StopTunnelingAsync(IReadOnlyList<KubernetesNode> nodes, LabSandbox from, LabSandbox to, Action<KubernetesNode> restart)
     {
