@@ -21,7 +21,8 @@ public sealed class EventCatalogTests
         var stored = File.ReadAllBytes(Path.Combine(Fixtures, $"{example}.json"));
         var manifest = string.Join('/', example.Split('.').Take(2));
         Assert.True(ClusterEvents.Catalog.TryDecode(manifest, stored, out var e));
-        Assert.Equal(manifest, ClusterEvents.Catalog.ManifestOf(e));
+        // An upgrade is finalized in the form of its own level.
+        Assert.Equal(manifest, ClusterEvents.Catalog.ManifestOf(e, (e as MembershipEvent.UpgradeFinalized)?.Level ?? FormatLevel.Newest));
         Assert.NotEmpty(e.Describe());
         var again = JsonNode.Parse(ClusterEvents.Catalog.Encode(e));
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(stored), again), again!.ToJsonString());
@@ -37,7 +38,8 @@ public sealed class EventCatalogTests
             }
             .SelectMany(t => t.GetNestedTypes())
             .Where(t => typeof(IEvent).IsAssignableFrom(t))
-            .ToHashSet();
+            // It has a manifest for each level after the first.
+            .SelectMany(t => Enumerable.Repeat(t, t == typeof(MembershipEvent.UpgradeFinalized) ? FormatLevel.Newest - FormatLevel.First : 1));
         var registered = ClusterEvents.Catalog.Manifests.Select(m =>
         {
             var stored = File.ReadAllBytes(Path.Combine(Fixtures, $"{m.Replace('/', '.')}.json"));

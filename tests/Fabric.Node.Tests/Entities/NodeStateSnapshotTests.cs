@@ -35,7 +35,7 @@ public sealed class NodeStateSnapshotTests
     [Fact]
     public void The_slice_of_an_unknown_feature_is_skipped()
     {
-        var read = Read(json => json.Insert(0, "routing", JsonNode.Parse("""{"policies":{"sequenceNr":1}}""")));
+        var read = Read(json => json.Insert(0, "unknownFeature", JsonNode.Parse("""{"policies":{"sequenceNr":1}}""")));
 
         Assert.Equal((9, 7), (read.Ordering, read.Policies.SequenceNr));
     }
