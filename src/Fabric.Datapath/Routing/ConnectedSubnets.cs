@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net.Sockets;
 using Fabric.Datapath.Drivers;
 using Fabric.Linux.Route;
@@ -6,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Routing;
 
 /// <summary>The subnets that this node reaches without a router, as the main table has them now.</summary>
-internal sealed class ConnectedSubnets(RouteNetlink host)
+public sealed class ConnectedSubnets(RouteNetlink host)
 {
     // An IPv4 route through an IPv6 next hop has no gateway of its own family, so only its scope tells.
     private readonly (Cidr Subnet, int LinkIndex)[] _subnets =
@@ -17,9 +18,16 @@ internal sealed class ConnectedSubnets(RouteNetlink host)
             .Select(route => (GatewayPlan.DestinationOf(route), route.LinkIndex)),
     ];
 
+    /// <summary>Those that contain one of the addresses.</summary>
+    public static ImmutableArray<Cidr> Of(ImmutableArray<IpAddress> addresses)
+    {
+        using var host = RouteNetlink.Open();
+        return [.. new ConnectedSubnets(host)._subnets.Select(s => s.Subnet).Where(subnet => addresses.Any(subnet.Contains))];
+    }
+
     /// <summary>The peer's VTEP; if that is of the other IP family, another of its addresses on the VTEP's link.</summary>
     /// <returns>Null if a router is between the nodes.</returns>
-    public ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
+    internal ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
     {
         ConnectedAddress[] vteps = [.. peer.Vteps.Select(Find).OfType<ConnectedAddress>()];
         return peer.Vteps.Any(vtep => vtep.IsV6 == isV6)

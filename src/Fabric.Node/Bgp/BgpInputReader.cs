@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Fabric.Datapath.Routing;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
@@ -20,6 +22,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
 
     private long _ovsSeenAt = time.GetTimestamp();
     private bool _hasForwarded;
+    private (BridgeEvent.BridgeConfigured? Bridge, ImmutableArray<Cidr> Subnets) _underlay;
 
     /// <summary>Why <see cref="Read"/> may be behind; null if it is not.</summary>
     public string? Fault => objects.Fault;
@@ -39,7 +42,9 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
         if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
             return null;
-        return new BgpInputs(node, bridge, !state.PodCidrs.IsEmpty, read, known, state.Egress, needsPools ? addresses.Addresses!.Held : null,
+        if (_underlay.Bridge != bridge)
+            _underlay = (bridge, ConnectedSubnets.Of(bridge.Vteps));
+        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Egress, needsPools ? addresses.Addresses!.Held : null,
             standing.Removal is not null ? "this node was removed from the cluster"
             : standing.IsDrained ? "this node is drained"
             : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null);

@@ -8,10 +8,11 @@ using Fabric.Node.Bgp.Objects;
 namespace Fabric.Node.Bgp;
 
 /// <summary>All that a node's BGP configuration follows from. Its parts are immutable, so equal inputs need no new plan.</summary>
+/// <param name="Subnets">Those of the node's underlay addresses.</param>
 /// <param name="Held">The pools' addresses; null while no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
-internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, bool HasPodCidrs, BgpObjectSet Objects, ServiceAddresses Services,
-    EgressState Egress, ImmutableSortedDictionary<IpAddress, ImmutableArray<ClusterAddresses.Use>>? Held, string? Trouble);
+internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
+    ServiceAddresses Services, EgressState Egress, ImmutableSortedDictionary<IpAddress, ImmutableArray<ClusterAddresses.Use>>? Held, string? Trouble);
 
 /// <summary>What a node's BGP speaker is to do.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>

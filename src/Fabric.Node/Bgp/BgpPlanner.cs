@@ -52,8 +52,8 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         foreach (var peer in selected.Concat(kubeRouter.Neighbors.Select(neighbor => new BgpPeer(neighbor, null, null))))
         {
             var neighbor = peer.Neighbor with { LocalAsn = kubeRouter.Asn ?? peer.Neighbor.LocalAsn };
-            // Routers know a distant node by its underlay address.
-            if (neighbor is { Hops: not null, Address: { } address })
+            // Routers know a node by its underlay address, and the kernel may prefer another one, such as one from SLAAC.
+            if (neighbor.Address is { } address && (neighbor.Hops is not null || inputs.Subnets.Any(subnet => subnet.Contains(address))))
                 neighbor = neighbor with { Source = inputs.Bridge.Vteps.Where(vtep => vtep.IsV6 == address.IsV6).Cast<IpAddress?>().FirstOrDefault() };
             if (peers is [{ Neighbor: var first }, ..] && first.LocalAsn != neighbor.LocalAsn)
                 _faults.Add($"BGPPeer {neighbor.Name} is ignored: spec.localASN is {neighbor.LocalAsn}, but {first.Name} has given this node AS {first.LocalAsn}");

@@ -18,6 +18,15 @@ public sealed class BgpPlannerTests
         _world.Peer("link", "interface: eth1, localASN: 65001").Advertise("pods", "advertise: [PodCIDR]").Routes());
 
     [Theory]
+    [InlineData("address: 10.90.0.254", "10.90.0.1")]
+    [InlineData("address: 'fd00:90::fe'", "fd00:90::1")]
+    [InlineData("address: 10.99.0.1, ebgpMultihop: 3", "10.90.0.1")]
+    [InlineData("address: 10.91.0.254", null)]
+    [InlineData("interface: eth1", null)]
+    public void A_session_starts_at_the_underlay_address_unless_the_router_is_in_another_subnet_of_the_node(string peer, string? source) =>
+        Assert.Equal(source, _world.Peer("tor", $"{peer}, localASN: 65001").Plan().Neighbors.Single().Source?.ToString());
+
+    [Theory]
     [InlineData("Cluster", "node-b", null)]
     [InlineData("Local", "node-a", null)]
     [InlineData("Local", "node-b", "Service shop/s1 has no ready endpoint on this node")]

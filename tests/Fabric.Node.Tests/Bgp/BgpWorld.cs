@@ -68,7 +68,7 @@ internal sealed class BgpWorld
         return this;
     }
 
-    public BgpPlan Plan() => new BgpPlanner(new BgpInputs(Node, s_bridge, HasPodCidrs: true,
+    public BgpPlan Plan() => new BgpPlanner(new BgpInputs(Node, s_bridge, [Cidr.Parse("10.90.0.0/24"), Cidr.Parse("fd00:90::/64")], HasPodCidrs: true,
         new BgpObjectSet([.. _peers], [.. _advertisements], ImmutableDictionary<string, BgpObjectFault>.Empty),
         _services, EgressState.Empty, null, Trouble), Options).Plan();
 

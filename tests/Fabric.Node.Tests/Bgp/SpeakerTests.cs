@@ -170,6 +170,8 @@ public sealed class SpeakerTests : IDisposable
                 for prefix in fd00:90 fe80; do ip address add $prefix::{host:x}/64 dev {Link} nodad; done
                 """);
         }
+        // As a source the kernel prefers the newest address, which SLAAC may add at any time.
+        _node.Ip("address", "add", "fd00:90::2/64", "dev", Link, "nodad");
         _far.Ip("address", "add", "10.99.0.1/32", "dev", "lo");
         _node.Ip("route", "add", "default", "via", "10.90.0.254");
         _router = Keep(new LabBird(_far, "10.90.0.254", protocols));
