@@ -20,6 +20,9 @@ internal static class BgpBenchmark
         using var node = new FabricNode(LabDatapath.Userspace, null, "--remoting-address", "off");
         var wire = node.Underlay.Namespace;
         wire.Ip("address", "add", $"{Router}/24", "dev", LabUnderlay.Device);
+        // Without a second port the router would lose its carrier with the node, and need no BFD.
+        wire.Ip("link", "add", "fabt-spare", "up", "master", LabUnderlay.Device, "type", "veth", "peer", "name", "fabt-spare-end");
+        wire.Ip("link", "set", "fabt-spare-end", "up");
         await using var relay = new LabRelay(wire, IPAddress.Parse(Router), api.Port, api.Port);
         using var frr = new LabFrr(node.Node.Namespace);
         using var router = new LabBird(wire, Router, "protocol bfd { interface \"*\" { interval 200 ms; multiplier 3; }; }\n"
