@@ -102,8 +102,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     /// <summary>Reads the EndpointSlices anew if the node comes into another zone, which hardly ever happens.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
-        await Task.WhenAny(_own.WaitAsync(cancellationToken), Task.Delay(ZoneWithin, _time, cancellationToken));
-        cancellationToken.ThrowIfCancellationRequested();
+        await _own.Changed.UntilAsync(() => _own.Current is not null, ZoneWithin, _time, cancellationToken);
         while (true)
         {
             var zone = ZoneOf(_own.Current);
