@@ -4,6 +4,8 @@ using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Routing;
 using Fabric.Entities;
+using Fabric.Linux;
+using Fabric.Linux.Netlink;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
 using Fabric.Node.Bgp.Objects;
@@ -22,10 +24,11 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
 
     private long _ovsSeenAt = time.GetTimestamp();
     private bool _hasForwarded;
+    private string? _subnetFault;
     private (BridgeEvent.BridgeConfigured? Bridge, ImmutableArray<Cidr> Subnets) _underlay;
 
     /// <summary>Why <see cref="Read"/> may be behind; null if it is not.</summary>
-    public string? Fault => objects.Fault;
+    public string? Fault => objects.Fault ?? _subnetFault;
 
     /// <returns>Null until all is known. The speaker then keeps what an earlier agent has told it.</returns>
     public BgpInputs? Read()
@@ -42,8 +45,8 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
         if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
             return null;
-        if (_underlay.Bridge != bridge)
-            _underlay = (bridge, ConnectedSubnets.Of(bridge.Vteps));
+        if (_underlay.Bridge != bridge && !TryReadSubnets(bridge))
+            return null;
         return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Egress, needsPools ? addresses.Addresses!.Held : null,
             standing.Removal is not null ? "this node was removed from the cluster"
             : standing.IsDrained ? "this node is drained"
@@ -66,5 +69,18 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         {
             fold.Changed -= changed;
         }
+    }
+
+    private bool TryReadSubnets(BridgeEvent.BridgeConfigured bridge)
+    {
+        try
+        {
+            (_underlay, _subnetFault) = ((bridge, ConnectedSubnets.Of(bridge.Vteps)), null);
+        }
+        catch (Exception e) when (e is NetlinkException or SystemCallException)
+        {
+            _subnetFault = $"the host's routes can't be read, so BGP stays as it is: {e.Message}";
+        }
+        return _subnetFault is null;
     }
 }
