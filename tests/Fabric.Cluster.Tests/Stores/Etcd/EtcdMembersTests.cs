@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Lab;
 using Fabric.Messages;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Cluster.Tests;
 
@@ -94,7 +95,10 @@ public sealed class EtcdMembersTests : IDisposable
         await using var second = await LabProxy.StartAsync(Etcd.Endpoints[1]);
         await using var third = await LabProxy.StartAsync(Etcd.Endpoints[2]);
         var options = SharedEtcd.Options($"etcd://{first.Endpoint},{second.Endpoint},{third.Endpoint}?prefix=/order");
-        await using var store = EtcdClusterStore.Open(options, "default", TimeProvider.System);
+        // A member that has no leader yet, or is slow on a busy machine, is passed over too. So the cluster works first, and the clock stands still.
+        await using (var direct = EtcdClusterStore.Open(SharedEtcd.NewPlace(Etcd), "default", TimeProvider.System))
+            await SettleAsync(direct, 0);
+        await using var store = EtcdClusterStore.Open(options, "default", new FakeTimeProvider());
         await SettleAsync(store, 0);
         Assert.Equal((0, 0), (second.Requests, third.Requests));
         first.SetDown(true);
