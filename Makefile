@@ -98,9 +98,10 @@ soak: ## Simulate with new seeds for SECONDS=60, or with MILLIONS=100 ask about 
 	@$(if $(MILLIONS),$(MAKE) --no-print-directory bench ONLY='history --millions $(MILLIONS)',scripts/soak.sh $(SECONDS))
 
 .PHONY: bench
-bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach runs one)
+bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach runs one; KERNEL=1: on the kernel datapath)
 	@$(STEP) 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
-	@dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
+	@$(if $(KERNEL),LAB_DATAPATH=kernel $$(scripts/guest.sh --needed && echo scripts/guest.sh)) \
+	  dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
 
 .PHONY: picture
 picture: ## Update the README's screenshot of the web UI, from the journals of a lab with real nodes
