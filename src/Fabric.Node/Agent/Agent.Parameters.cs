@@ -31,7 +31,10 @@ public sealed partial class Agent
         // Because of these the agent begins anew, so they count even if the API does not answer right now.
         ImmutableArray<IpAddress> known = [.. _named.Where(Underlay.IsOwn)];
         if (known.IsEmpty)
-            known = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsOwn, log.Warn, time, cancellationToken);
+        {
+            var hasFallback = directory.LastVteps.Any(Underlay.IsOwn) || Underlay.FindDefaultAddress() is not null;
+            known = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsOwn, hasFallback, log.Warn, time, cancellationToken);
+        }
         if (known.IsEmpty)
             known = [.. directory.LastVteps.Where(Underlay.IsOwn)];
         if (known.IsEmpty)

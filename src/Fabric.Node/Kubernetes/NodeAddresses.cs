@@ -21,12 +21,13 @@ public static class NodeAddresses
 
     /// <summary>Asks the API for those of them that are the tunnels' ends.</summary>
     /// <param name="isOwn">Whether an interface of this machine holds the address.</param>
-    /// <returns>Empty if there are none, or if the API does not answer within seconds; the reason is reported.</returns>
+    /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits as long as the client does.</param>
+    /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
-        Action<string> report, TimeProvider time, CancellationToken cancellationToken)
+        bool hasFallback, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
     {
         using var patience = new CancellationTokenSource(Within, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(hasFallback ? patience.Token : default, cancellationToken);
         try
         {
             var found = await api.GetAsync(NodeObject.Resource, null, node.Value, both.Token);

@@ -1,6 +1,7 @@
 using System.Text;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
+using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Fabric.Node.Kubernetes;
 
@@ -23,7 +24,21 @@ public sealed class NodeAddressesTests
         await api.Api.PatchAsync(NodeObject.Resource, null, "node-a", new ApiPatch.Merge(Encoding.UTF8.GetBytes(
             $$$"""{"status": {"addresses": [{{{string.Join(',', addresses)}}}]}}""")), "status", default);
         var found = await NodeAddresses.FindAsync(api.Api, new NodeName("node-a"),
-            a => a.ToString().StartsWith("192.0.2.", StringComparison.Ordinal) || a.IsV6, _ => { }, time, default);
+            a => a.ToString().StartsWith("192.0.2.", StringComparison.Ordinal) || a.IsV6, hasFallback: true, _ => { }, time, default);
+        Assert.Equal(expected, string.Join(", ", found));
+    });
+
+    [Theory]
+    [InlineData(true, "")]
+    [InlineData(false, "192.0.2.1")]
+    public void A_slow_answer_is_awaited_if_no_other_address_is_known(bool hasFallback, string expected) => SimulatedLoop.Run(async time =>
+    {
+        var api = new ObservedApi(time);
+        await api.MakeNodeAsync("node-a");
+        await api.Api.PatchAsync(NodeObject.Resource, null, "node-a", new ApiPatch.Merge(
+            """{"status": {"addresses": [{"type": "InternalIP", "address": "192.0.2.1"}]}}"""u8.ToArray()), "status", default);
+        var slow = new SimulatedKubernetesApi(api.Api.State) { Before = (_, token) => Task.Delay(TimeSpan.FromSeconds(8), time, token) };
+        var found = await NodeAddresses.FindAsync(slow, new NodeName("node-a"), _ => true, hasFallback, _ => { }, time, default);
         Assert.Equal(expected, string.Join(", ", found));
     });
 
@@ -31,7 +46,7 @@ public sealed class NodeAddressesTests
     public void A_node_that_is_not_there_is_no_reason_to_wait() => SimulatedLoop.Run(async time =>
     {
         var said = new List<string>();
-        Assert.Empty(await NodeAddresses.FindAsync(new ObservedApi(time).Api, new NodeName("node-a"), _ => true, said.Add, time, default));
+        Assert.Empty(await NodeAddresses.FindAsync(new ObservedApi(time).Api, new NodeName("node-a"), _ => true, hasFallback: false, said.Add, time, default));
         Assert.Contains("not found", said.Single(), StringComparison.Ordinal);
     });
 }
