@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 
 namespace Fabric.Lab;
 
@@ -16,10 +14,12 @@ public sealed class LabEtcd : IDisposable
     private readonly List<Member> _members = [];
     private readonly LabNamespace? _network;
     private readonly LabEtcdOptions _options;
+    private readonly ReservedPort[] _ports;
     private readonly IDisposable _cleanup;
 
-    private LabEtcd(LabEtcdOptions options, LabNamespace? network)
+    private LabEtcd(LabEtcdOptions options, LabNamespace? network, ReservedPort[] ports)
     {
+        _ports = ports;
         _options = options;
         _network = network;
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("etcd"));
@@ -45,14 +45,14 @@ public sealed class LabEtcd : IDisposable
     {
         if (NeedsLoopback())
             LabCommand.Run("ip", "link", "set", "lo", "up");
-        var ports = FreePorts(2 * members);
-        return Start(options ?? new LabEtcdOptions(), null,
-            [.. Enumerable.Range(0, members).Select(i => new Member(i, "127.0.0.1", ports[2 * i], ports[2 * i + 1]))]);
+        ReservedPort[] ports = [.. Enumerable.Range(0, 2 * members).Select(_ => new ReservedPort())];
+        return Start(options ?? new LabEtcdOptions(), null, ports,
+            [.. Enumerable.Range(0, members).Select(i => new Member(i, "127.0.0.1", ports[2 * i].Number, ports[2 * i + 1].Number))]);
     }
 
     /// <summary>Starts a member on each address, all of which are in that namespace.</summary>
     public static LabEtcd Start(LabNamespace network, IReadOnlyList<string> addresses) =>
-        Start(new LabEtcdOptions(), network, [.. addresses.Select((address, i) => new Member(i, address, 2379, 2380))]);
+        Start(new LabEtcdOptions(), network, [], [.. addresses.Select((address, i) => new Member(i, address, 2379, 2380))]);
 
     /// <summary>SIGKILLs a member and waits until it is gone.</summary>
     public void Kill(int member)
@@ -108,9 +108,9 @@ public sealed class LabEtcd : IDisposable
 
     public void Dispose() => _cleanup.Dispose();
 
-    private static LabEtcd Start(LabEtcdOptions options, LabNamespace? network, IReadOnlyList<Member> members)
+    private static LabEtcd Start(LabEtcdOptions options, LabNamespace? network, ReservedPort[] ports, IReadOnlyList<Member> members)
     {
-        var made = new LabEtcd(options, network);
+        var made = new LabEtcd(options, network, ports);
         try
         {
             made._members.AddRange(members);
@@ -128,21 +128,6 @@ public sealed class LabEtcd : IDisposable
 
     private static bool NeedsLoopback() =>
         File.ReadAllText("/sys/class/net/lo/flags").Trim() is var flags && (Convert.ToInt32(flags, 16) & 1) == 0;
-
-    /// <summary>Ports that nobody has now; all are held until the last is known.</summary>
-    private static List<int> FreePorts(int count)
-    {
-        var listeners = Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0)).ToList();
-        try
-        {
-            listeners.ForEach(l => l.Start());
-            return [.. listeners.Select(l => ((IPEndPoint)l.LocalEndpoint).Port)];
-        }
-        finally
-        {
-            listeners.ForEach(l => l.Dispose());
-        }
-    }
 
     private void Launch(Member member)
     {
@@ -233,6 +218,7 @@ public sealed class LabEtcd : IDisposable
 
     private void Remove()
     {
+        Array.ForEach(_ports, port => port.Dispose());
         KillAll();
         LabCleanup.DeleteFolder(Folder);
     }

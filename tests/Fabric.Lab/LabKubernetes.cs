@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text.Json;
 
@@ -18,6 +17,7 @@ public sealed partial class LabKubernetes : IDisposable
     private readonly LabAuthority _authority;
     private readonly IDisposable _cleanup;
     private readonly string _serviceCidrs;
+    private readonly ReservedPort[] _ports = [new(), new(), new()];
     private readonly int _etcdPort;
     private readonly int _etcdPeerPort;
     private Process? _etcd;
@@ -30,8 +30,7 @@ public sealed partial class LabKubernetes : IDisposable
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"));
         Directory.CreateDirectory(Folder);
         _cleanup = LabCleanup.Register(Remove);
-        var ports = FreePorts(3);
-        (Port, _etcdPort, _etcdPeerPort) = (ports[0], ports[1], ports[2]);
+        (Port, _etcdPort, _etcdPeerPort) = (_ports[0].Number, _ports[1].Number, _ports[2].Number);
         _authority = new LabAuthority(Folder);
         string[] addresses = ["127.0.0.1", ServiceAddress, .. alsoAt is null ? Array.Empty<string>() : [alsoAt]];
         _authority.Issue("server", null, [.. addresses.Select(IPAddress.Parse)]);
@@ -244,20 +243,6 @@ public sealed partial class LabKubernetes : IDisposable
 
     private string Tail(string name) => string.Join('\n', File.ReadLines(Path.Combine(Folder, $"{name}.log")).TakeLast(5));
 
-    private static List<int> FreePorts(int count)
-    {
-        var listeners = Enumerable.Range(0, count).Select(_ => new TcpListener(IPAddress.Loopback, 0)).ToList();
-        try
-        {
-            listeners.ForEach(l => l.Start());
-            return [.. listeners.Select(l => ((IPEndPoint)l.LocalEndpoint).Port)];
-        }
-        finally
-        {
-            listeners.ForEach(l => l.Dispose());
-        }
-    }
-
     private static void End(ref Process? process)
     {
         if (process is null)
@@ -270,6 +255,7 @@ public sealed partial class LabKubernetes : IDisposable
 
     private void Remove()
     {
+        Array.ForEach(_ports, port => port.Dispose());
         EndControllers();
         End(ref _server);
         End(ref _etcd);

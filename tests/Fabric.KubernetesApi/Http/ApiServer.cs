@@ -1,14 +1,12 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Fabric.Lab;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.KubernetesApi;
@@ -32,12 +30,15 @@ public sealed class ApiServer : IAsyncDisposable
     private readonly Certificates _certificates;
     private readonly X509Certificate2 _certificate;
     private readonly ITimer _bookmarks;
+    private readonly ReservedPort? _reserved;
+    private readonly int _port;
     private WebApplication? _application;
-    private int _port;
 
     private ApiServer(ApiState state, ApiServerOptions options, TimeProvider time)
     {
-        (State, _options, _time, _port) = (state, options, time, options.Port);
+        (State, _options, _time) = (state, options, time);
+        _reserved = options.Port == 0 ? new ReservedPort(Address) : null;
+        _port = _reserved?.Number ?? options.Port;
         _certificates = new Certificates(time.GetUtcNow());
         _certificate = _certificates.IssueForServer(options.AlsoAt is { } also ? [Address, also] : [Address]);
         var every = options.BookmarkEvery ?? TimeSpan.FromMinutes(1);
@@ -116,8 +117,6 @@ public sealed class ApiServer : IAsyncDisposable
         var endpoint = new ApiEndpoint(State, Faults, _time, IsKnown, _options.NeedsCredentials, what => Requested?.Invoke(what));
         application.Run(endpoint.HandleAsync);
         await application.StartAsync();
-        var bound = application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First();
-        _port = new Uri(bound).Port;
         _application = application;
     }
 
@@ -125,6 +124,7 @@ public sealed class ApiServer : IAsyncDisposable
     {
         await _bookmarks.DisposeAsync();
         await StopListeningAsync();
+        _reserved?.Dispose();
         _certificate.Dispose();
         _certificates.Dispose();
     }

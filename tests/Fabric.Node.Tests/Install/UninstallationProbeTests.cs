@@ -1,5 +1,5 @@
 using System.Net;
-using System.Net.Sockets;
+using Fabric.Lab;
 using Fabric.Node.Install;
 
 namespace Fabric.Node.Tests;
@@ -10,7 +10,8 @@ public sealed class UninstallationProbeTests
     [Fact]
     public async Task It_succeeds_only_once_nothing_is_left()
     {
-        var address = Free();
+        using var port = new ReservedPort();
+        var address = port.EndPoint;
         await using var probe = new UninstallationProbe(address);
         await probe.SayAsync(isClean: false, default);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await GetAsync(address, "/uninstalled"));
@@ -23,22 +24,16 @@ public sealed class UninstallationProbeTests
     [Fact]
     public async Task An_agent_that_has_not_ended_yet_keeps_the_address_and_is_waited_for()
     {
-        var agent = new TcpListener(IPAddress.Loopback, 0);
-        agent.Start();
-        var address = (IPEndPoint)agent.LocalEndpoint;
+        using var port = new ReservedPort();
+        var address = port.EndPoint;
         await using var probe = new UninstallationProbe(address);
-        var failure = await Assert.ThrowsAsync<IOException>(() => probe.SayAsync(isClean: false, default));
-        Assert.StartsWith($"--health-address {address}: ", failure.Message, StringComparison.Ordinal);
-        agent.Stop();
+        using (port.Occupy())
+        {
+            var failure = await Assert.ThrowsAsync<IOException>(() => probe.SayAsync(isClean: false, default));
+            Assert.StartsWith($"--health-address {address}: ", failure.Message, StringComparison.Ordinal);
+        }
         await probe.SayAsync(isClean: true, default);
         Assert.Equal(HttpStatusCode.OK, await GetAsync(address, "/uninstalled"));
-    }
-
-    private static IPEndPoint Free()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return (IPEndPoint)listener.LocalEndpoint;
     }
 
     private static async Task<HttpStatusCode> GetAsync(IPEndPoint address, string path)

@@ -5,6 +5,7 @@ using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
+using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Services.Health;
@@ -23,8 +24,8 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     private readonly HttpClient _client = new();
     private readonly ObservedApi _api = new(TimeProvider.System);
     private readonly CancellationTokenSource _end = new();
-    private readonly int _port = FreePort();
-    private readonly int _servicePort = FreePort();
+    private readonly ReservedPort _port = new();
+    private readonly ReservedPort _servicePort = new();
     private bool _isInStep = true;
     private NodeFold _fold = null!;
     private Task _running = Task.CompletedTask;
@@ -38,6 +39,8 @@ public sealed class ServiceHealthTests : IAsyncLifetime
         await _loop.DisposeAsync();
         _client.Dispose();
         _end.Dispose();
+        _port.Dispose();
+        _servicePort.Dispose();
     }
 
     [Fact]
@@ -45,19 +48,19 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     {
         Node("");
         Begin();
-        await UntilAsync(_port, "/healthz", 200, """{"nodeEligible":true,"healthy":true,"status":{}}""");
-        await UntilAsync(_port, "/livez", 200, """{"healthy":true,"status":{}}""");
-        Assert.Equal(HttpStatusCode.NotFound, (await _client.GetAsync($"http://127.0.0.1:{_port}/")).StatusCode);
+        await UntilAsync(_port.Number, "/healthz", 200, """{"nodeEligible":true,"healthy":true,"status":{}}""");
+        await UntilAsync(_port.Number, "/livez", 200, """{"healthy":true,"status":{}}""");
+        Assert.Equal(HttpStatusCode.NotFound, (await _client.GetAsync($"http://127.0.0.1:{_port.Number}/")).StatusCode);
 
         Node($"taints: [{AutoscalerTaint}]");
-        await UntilAsync(_port, "/healthz", 503, """{"nodeEligible":false,"healthy":true,"status":{}}""");
+        await UntilAsync(_port.Number, "/healthz", 503, """{"nodeEligible":false,"healthy":true,"status":{}}""");
         // It works until the end.
-        await UntilAsync(_port, "/livez", 200, """{"healthy":true,"status":{}}""");
+        await UntilAsync(_port.Number, "/livez", 200, """{"healthy":true,"status":{}}""");
         Node("taints: [{key: example.com/other, effect: NoSchedule}]");
-        await UntilAsync(_port, "/healthz", 200, """{"nodeEligible":true,"healthy":true,"status":{}}""");
+        await UntilAsync(_port.Number, "/healthz", 200, """{"nodeEligible":true,"healthy":true,"status":{}}""");
 
         _isInStep = false;
-        await UntilAsync(_port, "/livez", 503, """{"healthy":false,"status":{}}""");
+        await UntilAsync(_port.Number, "/livez", 503, """{"healthy":false,"status":{}}""");
     }
 
     [Fact]
@@ -65,10 +68,10 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     {
         Begin();
         await ServeAsync("10.244.1.5:8080 local", "10.244.1.6:8080 local", "10.244.2.7:8080");
-        await UntilAsync(_servicePort, "/", 200, Answer(2));
+        await UntilAsync(_servicePort.Number, "/", 200, Answer(2));
         await ServeAsync("10.244.1.5:8080 local terminating", "10.244.2.7:8080");
-        await UntilAsync(_servicePort, "/", 503, Answer(0));
-        using (var answer = await _client.GetAsync($"http://127.0.0.1:{_servicePort}/"))
+        await UntilAsync(_servicePort.Number, "/", 503, Answer(0));
+        using (var answer = await _client.GetAsync($"http://127.0.0.1:{_servicePort.Number}/"))
         {
             Assert.Equal(("0", "nosniff", "application/json"), (answer.Headers.GetValues("X-Load-Balancing-Endpoint-Weight").Single(),
                 answer.Headers.GetValues("X-Content-Type-Options").Single(), answer.Content.Headers.ContentType!.MediaType));
@@ -78,7 +81,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
             _fold.Set(_fold.State.Services.With([], [1, 2]));
             return Task.CompletedTask;
         });
-        await UntilAsync(() => Task.FromResult(IsFree(_servicePort)));
+        await UntilAsync(() => Task.FromResult(IsFree(_servicePort.Number)));
 
         static string Answer(int count) =>
             $$"""{"service":{"namespace":"shop","name":"web"},"localEndpoints":{{count}},"serviceProxyHealthy":true}""";
@@ -87,20 +90,19 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     [Fact]
     public async Task A_port_that_kube_proxy_has_is_taken_over_and_named_once()
     {
-        using (var other = new TcpListener(IPAddress.Loopback, _port))
+        using (_port.Occupy())
         {
-            other.Start();
             Begin();
             await ServeAsync("10.244.1.5:8080 local");
             // The others are answered all the same.
-            await UntilAsync(_servicePort, "/", 200, null);
+            await UntilAsync(_servicePort.Number, "/", 200, null);
             for (var second = 0; second < 5; second++)
-                await UntilAsync(_servicePort, "/", 200, null);
+                await UntilAsync(_servicePort.Number, "/", 200, null);
         }
-        await UntilAsync(_port, "/livez", 200, """{"healthy":true,"status":{}}""");
+        await UntilAsync(_port.Number, "/livez", 200, """{"healthy":true,"status":{}}""");
         lock (_api.Lines)
         {
-            Assert.Collection(_api.Lines.Where(line => line.Contains($"{_port}", StringComparison.Ordinal)),
+            Assert.Collection(_api.Lines.Where(line => line.Contains($"{_port.Number}", StringComparison.Ordinal)),
                 line => Assert.Contains("does kube-proxy still run?", line, StringComparison.Ordinal),
                 line => Assert.StartsWith("Information", line, StringComparison.Ordinal));
         }
@@ -110,7 +112,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     {
         _fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
         var own = new OwnNode(_api.Api, new NodeName("node-a"), TimeProvider.System, _api.Log);
-        var health = new ServiceHealth(new IPEndPoint(IPAddress.Loopback, _port), _loop, _fold, () => _isInStep, own, _time, _api.Log);
+        var health = new ServiceHealth(_port.EndPoint, _loop, _fold, () => _isInStep, own, _time, _api.Log);
         return Task.WhenAll(own.RunAsync(_end.Token), health.RunAsync(_end.Token));
     });
 
@@ -120,7 +122,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     private Task ServeAsync(params string[] endpoints) => _loop.RunAsync(() =>
     {
         var frontend = new ServiceFrontend(1, "shop", "web", "http", PolicyPort.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 30080,
-            [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]) { HealthCheckNodePort = (ushort)_servicePort };
+            [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]) { HealthCheckNodePort = (ushort)_servicePort.Number };
         _fold.Set(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
         return Task.CompletedTask;
     });
@@ -163,12 +165,5 @@ public sealed class ServiceHealthTests : IAsyncLifetime
         {
             return false;
         }
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

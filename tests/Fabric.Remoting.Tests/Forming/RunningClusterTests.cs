@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Cluster.Tools.Client;
 using Akka.Configuration;
 using Fabric.Cluster;
+using Fabric.Lab;
 using Fabric.Messages;
 using AkkaCluster = Akka.Cluster.Cluster;
 
@@ -140,7 +140,8 @@ public sealed class RunningClusterTests : ClusterBench
         leaving.Cluster.Join(leaving.Cluster.SelfAddress);
         var seat = new SeatRecord("node-0", "i", leaving.Cluster.SelfAddress.ToString(), leaving.Cluster.SelfUniqueAddress.Uid, 1);
         var version = await SeatAsync(seat, 0);
-        var port = FreePort();
+        using var reserved = new ReservedPort();
+        var port = reserved.Number;
         Network.Cut(port, leaving.Cluster.SelfAddress.Port!.Value);
         var late = await StartAsync("node-3", port);
         await Wait.UntilAsync(() => leaving.Cluster.State.Members.Any(m => m.Address.Port == port), () => Story([late]));
@@ -210,13 +211,6 @@ public sealed class RunningClusterTests : ClusterBench
         var json = JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SeatRecord);
         var outcome = await Store.PutLeaseAsync(SeatRecord.LeaseName(99), json, Lease, version, CancellationToken.None);
         return Assert.IsType<LeaseOutcome.Done>(outcome).Version;
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     private static Config Settings(string own) => ConfigurationFactory.ParseString(own).WithFallback(TestSettings.Fast);
