@@ -19,12 +19,16 @@ internal static class ConntrackMessage
     private const ushort Id = 12, Zone = 18, Filter = 25;
     private const ushort TupleIp = 1, SourceV4 = 1, DestinationV4 = 2, SourceV6 = 3, DestinationV6 = 4;
     private const ushort TupleProtocol = 2, ProtocolNumber = 1, SourcePort = 2, DestinationPort = 3;
+    private const ushort ProtocolInfo = 4, Mark = 8, OriginalCounters = 9, ReplyCounters = 10;
     private const uint FilterBySource = 1;
     private const int HeaderLength = 4;
 
     /// <summary>A request for all entries of a family.</summary>
     public static void WriteList(NetlinkWriter writer, AddressFamily family) =>
         writer.Put(new Header { Family = (byte)(family == AddressFamily.InterNetworkV6 ? Libc.AfInet6 : Libc.AfInet) });
+
+    /// <summary>A request for the entries of both families.</summary>
+    public static void WriteList(NetlinkWriter writer) => writer.Put(new Header());
 
     /// <summary>A request for the entries with an IPv4 source in one direction. Kernels before 5.8 ignore the filter.</summary>
     public static void WriteList(NetlinkWriter writer, ushort direction, IPAddress source)
@@ -52,10 +56,19 @@ internal static class ConntrackMessage
     }
 
     /// <summary>The key of a listed entry, if the entry matches; else null.</summary>
-    public static Key? Select(ReadOnlySpan<byte> body, Func<ConntrackEntry, bool> matches)
+    public static Key? Select(ReadOnlySpan<byte> body, Func<ConntrackEntry, bool> matches) =>
+        Read(body, out var original) is { } report && matches(report.Entry)
+            ? new Key(original.ToArray(), BitConverter.GetBytes(report.Id), report.Entry.Zone) : null;
+
+    /// <summary>Reads a listed entry or an event; null if it lacks a tuple.</summary>
+    public static ConntrackReport? Read(ReadOnlySpan<byte> body) => Read(body, out _);
+
+    private static ConntrackReport? Read(ReadOnlySpan<byte> body, out ReadOnlySpan<byte> original)
     {
-        ReadOnlySpan<byte> original = [], reply = [], id = [];
+        original = [];
+        ReadOnlySpan<byte> reply = [];
         ushort zone = 0;
+        ConntrackReport report = default;
         var attributes = NetlinkAttributes.After(body, HeaderLength);
         while (attributes.Next())
         {
@@ -63,14 +76,38 @@ internal static class ConntrackMessage
             {
                 case Original: original = attributes.Value; break;
                 case Reply: reply = attributes.Value; break;
-                case Id: id = attributes.Value; break;
                 case Zone: zone = BinaryPrimitives.ReadUInt16BigEndian(attributes.Value); break;
+                case Id: report = report with { Id = attributes.U32() }; break;
+                case Mark: report = report with { Mark = attributes.BigEndianU32() }; break;
+                case ProtocolInfo: report = report with { IsEstablished = IsEstablished(attributes.Nested()) }; break;
+                case OriginalCounters: report = report with { Sent = ReadCounters(attributes.Nested()) }; break;
+                case ReplyCounters: report = report with { Replied = ReadCounters(attributes.Nested()) }; break;
             }
         }
         return ReadTuple(original, out var protocol) is { } there && ReadTuple(reply, out _) is { } back
-            && matches(new ConntrackEntry(zone, protocol, there, back))
-            ? new Key(original.ToArray(), id.ToArray(), zone)
-            : null;
+            ? report with { Entry = new ConntrackEntry(zone, protocol, there, back) } : null;
+    }
+
+    private static bool IsEstablished(NetlinkAttributes info)
+    {
+        const ushort Tcp = 1, Sctp = 3, State = 1;
+        const byte TcpEstablished = 3, SctpEstablished = 4;
+        if (!info.Next() || info.Type is not (Tcp or Sctp))
+            return false;
+        var fields = info.Nested();
+        return fields.Next() && fields is { Type: State, Value: [var state] } && state == (info.Type == Tcp ? TcpEstablished : SctpEstablished);
+    }
+
+    private static ConntrackCounters ReadCounters(NetlinkAttributes counters)
+    {
+        const ushort Packets = 1, Bytes = 2;
+        ConntrackCounters read = default;
+        while (counters.Next())
+        {
+            if (counters.Type is Packets or Bytes && BinaryPrimitives.TryReadInt64BigEndian(counters.Value, out var value))
+                read = counters.Type == Packets ? read with { Packets = value } : read with { Bytes = value };
+        }
+        return read;
     }
 
     private static ConntrackTuple? ReadTuple(ReadOnlySpan<byte> bytes, out byte protocol)

@@ -102,6 +102,19 @@ public sealed class HostConnections : IDisposable
         return Delete(family, writer => ConntrackMessage.WriteList(writer, family), matches);
     }
 
+    /// <summary>Reports each connection of all zones and both families, without keeping the list in memory.</summary>
+    /// <exception cref="NetlinkException">The kernel lacks nf_conntrack_netlink, or refused.</exception>
+    public void List(Action<ConntrackReport> listed)
+    {
+        ArgumentNullException.ThrowIfNull(listed);
+        _socket.List<object>("list conntrack entries", ConntrackMessage.Get, ConntrackMessage.WriteList, body =>
+        {
+            if (ConntrackMessage.Read(body) is { } report)
+                listed(report);
+            return null;
+        });
+    }
+
     /// <summary>Closes the socket.</summary>
     public void Dispose() => _socket.Dispose();
 

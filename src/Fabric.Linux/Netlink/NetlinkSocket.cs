@@ -233,7 +233,7 @@ public sealed class NetlinkSocket : IDisposable
     }
 
     /// <returns>The datagram's length, or -1 when there is none.</returns>
-    private unsafe int Receive(byte[] buffer, int flags, string operation)
+    internal unsafe int Receive(byte[] buffer, int flags, string operation)
     {
         fixed (byte* data = buffer)
         {

@@ -1,0 +1,94 @@
+using Fabric.Linux.Interop;
+using Fabric.Linux.Netlink;
+
+namespace Fabric.Linux.Conntrack;
+
+/// <summary>A subscription to the new and the destroyed connections of a namespace, in all zones. One reader at a time.</summary>
+/// <remarks>Events wait in the socket's buffer until they are read in a batch, so that no event wakes a thread.</remarks>
+public sealed class ConntrackEvents : IDisposable
+{
+    private const uint NewGroup = 1, DestroyGroup = 3; // linux/netfilter/nfnetlink.h
+    private const int AttachFilter = 26, ForceReceiveBuffer = 33, MemoryInfo = 55; // asm-generic/socket.h
+    private const int NoOverrunError = 5; // NETLINK_NO_ENOBUFS: otherwise an overrun drops all events until the buffer is empty.
+
+    /// <summary>The kernel doubles it, and charges about 1 KiB for each waiting event.</summary>
+    private const int BufferBytes = 32 << 20;
+
+    private readonly NetlinkSocket _socket;
+    private readonly byte[] _buffer = new byte[8192];
+
+    private ConntrackEvents(NetlinkSocket socket) => _socket = socket;
+
+    /// <summary>How many events the full buffer has dropped so far. It wraps around.</summary>
+    public unsafe uint Dropped
+    {
+        get
+        {
+            const int Values = 9, Drops = 8; // SK_MEMINFO_VARS, SK_MEMINFO_DROPS
+            var info = stackalloc uint[Values];
+            var length = (uint)(Values * sizeof(uint));
+            return Libc.GetSocketOption(_socket.Handle, Libc.SolSocket, MemoryInfo, info, &length) < 0
+                ? throw SystemCallException.FromLastError("count dropped conntrack events") : info[Drops];
+        }
+    }
+
+    /// <summary>Subscribes in the namespace of this thread.</summary>
+    /// <exception cref="SystemCallException">The kernel refuses, for example without CAP_NET_ADMIN.</exception>
+    public static unsafe ConntrackEvents Open()
+    {
+        var socket = NetlinkSocket.Open(NetlinkSocket.NetfilterFamily, NewGroup, DestroyGroup);
+        var (on, bytes) = (1, BufferBytes);
+        _ = Libc.SetSocketOption(socket.Handle, Libc.SolNetlink, NoOverrunError, &on, sizeof(int));
+        // In a user namespace only the limit net.core.rmem_max can be had.
+        if (Libc.SetSocketOption(socket.Handle, Libc.SolSocket, ForceReceiveBuffer, &bytes, sizeof(int)) < 0)
+            _ = Libc.SetSocketOption(socket.Handle, Libc.SolSocket, Libc.SoReceiveBuffer, &bytes, sizeof(int));
+        return new ConntrackEvents(socket);
+    }
+
+    /// <summary>Lets the kernel deliver a random one in so many events from now on.</summary>
+    /// <param name="oneIn">A power of two; 1 delivers all.</param>
+    /// <exception cref="SystemCallException">The kernel refuses the filter.</exception>
+    public unsafe void Sample(uint oneIn)
+    {
+        if (!uint.IsPow2(oneIn))
+            throw new ArgumentOutOfRangeException(nameof(oneIn), oneIn, "must be a power of two");
+        // Classic BPF (linux/filter.h): load a random number, mask it, and accept the message if that gives 0.
+        var program = stackalloc Instruction[]
+        {
+            new(0x20, 0, 0, 0xffff_f038), new(0x54, 0, 0, oneIn - 1), new(0x15, 0, 1, 0), new(0x06, 0, 0, uint.MaxValue), new(0x06, 0, 0, 0),
+        };
+        var filter = new Filter(5, (nint)program);
+        if (Libc.SetSocketOption(_socket.Handle, Libc.SolSocket, AttachFilter, &filter, (uint)sizeof(Filter)) < 0)
+            throw SystemCallException.FromLastError("sample conntrack events");
+    }
+
+    /// <summary>Reads the waiting events, and does not wait for more.</summary>
+    /// <param name="max">Ends the call even if events arrive as fast as they are read.</param>
+    /// <returns>The number of events.</returns>
+    /// <exception cref="NetlinkException">The socket can't be read.</exception>
+    public int Read(Action<ConntrackReport> created, Action<ConntrackReport> destroyed, int max)
+    {
+        ArgumentNullException.ThrowIfNull(created);
+        ArgumentNullException.ThrowIfNull(destroyed);
+        var count = 0;
+        for (; count < max && _socket.Receive(_buffer, Libc.MsgDontWait, "read conntrack events") is >= 0 and var length; count++)
+        {
+            var messages = new NetlinkMessages(_buffer.AsSpan(0, length));
+            while (messages.Next())
+            {
+                if (ConntrackMessage.Read(messages.Body) is { } report)
+                    (messages.Type == ConntrackMessage.Delete ? destroyed : created)(report);
+            }
+        }
+        return count;
+    }
+
+    /// <summary>Ends the subscription.</summary>
+    public void Dispose() => _socket.Dispose();
+
+    /// <summary><c>struct sock_filter</c>.</summary>
+    private readonly record struct Instruction(ushort Code, byte IfTrue, byte IfFalse, uint Operand);
+
+    /// <summary><c>struct sock_fprog</c>.</summary>
+    private readonly record struct Filter(ushort Length, nint Instructions);
+}
