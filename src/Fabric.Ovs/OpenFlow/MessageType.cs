@@ -29,6 +29,7 @@ internal enum MultipartType : ushort
 {
     FlowDesc = 1,
     GroupDesc = 7,
+    MeterStats = 9,
     MeterDesc = 10,
     MeterFeatures = 11,
     PortDesc = 13,

@@ -174,11 +174,12 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    internal static void MeterDescRequest(WireWriter w, uint xid)
+    internal static void MeterDescRequest(WireWriter w, uint xid) => MeterRequest(w, MultipartType.MeterDesc, 0xffffffff, xid);
+
+    internal static void MeterRequest(WireWriter w, MultipartType type, uint meter, uint xid)
     {
-        const uint all = 0xffffffff;
-        var start = BeginMultipart(w, MultipartType.MeterDesc, xid);
-        w.U32(all);
+        var start = BeginMultipart(w, type, xid);
+        w.U32(meter);
         w.Zero(4);
         End(w, start);
     }

@@ -27,6 +27,20 @@ public sealed partial class OpenFlowConnection
         return [.. meters.OrderBy(meter => meter.Id)];
     }
 
+    /// <summary>How many packets a meter has dropped since it was set; 0 if there is no such meter.</summary>
+    public async Task<ulong> CountMeterDropsAsync(uint meter, CancellationToken cancellationToken = default)
+    {
+        // The first band's packet count follows the 40 bytes of ofp_meter_stats (OpenFlow 1.5.1, 7.3.5.12).
+        const int Header = 40;
+        ulong dropped = 0;
+        await _channel.RequestAsync(
+            "read meter statistics", (w, xid) => MessageWriter.MeterRequest(w, MultipartType.MeterStats, meter, xid),
+            (type, body) => ReadMultipart(type, MultipartType.MeterStats, body,
+                part => dropped = part.Length > Header ? new WireReader(part[Header..]).U64() : 0),
+            cancellationToken).ConfigureAwait(false);
+        return dropped;
+    }
+
     /// <summary>Adds a meter, or gives the one of its number this rate.</summary>
     /// <exception cref="OpenFlowException">The datapath has no meters, or no further one.</exception>
     public async Task SetMeterAsync(Meter meter, CancellationToken cancellationToken = default)

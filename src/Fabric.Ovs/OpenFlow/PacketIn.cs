@@ -9,11 +9,17 @@ namespace Fabric.Ovs.OpenFlow;
 /// </param>
 public sealed record PacketIn(byte Table, ulong Cookie, Match Metadata)
 {
+    /// <summary>The length of the whole frame in bytes.</summary>
+    public int Length { get; init; }
+
     internal static PacketIn Read(ReadOnlySpan<byte> body)
     {
         var r = new WireReader(body);
-        // The number of a buffer, the packet's length, and why it was sent.
-        r.Skip(7);
-        return new PacketIn(r.U8(), r.U64(), MatchReader.Read(ref r));
+        // The number of a buffer.
+        r.Skip(4);
+        var length = r.U16();
+        // Why it was sent.
+        r.Skip(1);
+        return new PacketIn(r.U8(), r.U64(), MatchReader.Read(ref r)) { Length = length };
     }
 }
