@@ -12,7 +12,6 @@ namespace Fabric.History;
 public static class NodePlaces
 {
     private const int Batch = 4096;
-    private const string Detached = "detached/";
 
     private static readonly ImmutableHashSet<string> s_others =
     [
@@ -39,13 +38,12 @@ public static class NodePlaces
             return null;
         for (var next = state.Ordering + 1; next <= through;)
         {
-            var batch = await history.Journal.FindAsync(new EventSearch(s_wanted, next, through, Batch), cancellationToken);
             // Nothing is left of what an attachment was before its detachment.
-            var gone = passed is not null ? [] : batch.Where(e => e.Manifest.StartsWith(Detached, StringComparison.Ordinal))
-                .GroupBy(e => e.Stream).ToDictionary(e => e.Key, e => e.Last().Ordering);
+            var search = new EventSearch(s_wanted, next, through, Batch) { Resets = passed is null ? new EventCriterion.Named("detached") : null };
+            var batch = await history.Journal.FindAsync(search, cancellationToken);
             foreach (var e in batch)
             {
-                if (e.Ordering < gone.GetValueOrDefault(e.Stream) || !NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var known))
+                if (!NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var known))
                     continue;
                 state = state.Apply(e, known);
                 passed?.Invoke(state);

@@ -109,7 +109,8 @@ internal static class JournalFile
         try
         {
             connection.Execute("PRAGMA query_only = 1");
-            connection.Execute("PRAGMA cache_size = -8000");
+            // The kernel caches the file too, and the web UI keeps hundreds of journals open.
+            connection.Execute("PRAGMA cache_size = -128");
             CheckFormat(connection);
             return connection;
         }

@@ -17,6 +17,7 @@ public sealed unsafe partial class SqliteLibrary
     private const string SystemLibrary = "libsqlite3.so.0";
     private const string OwnLibrary = "libe_sqlite3.so";
     private const uint CloseOnExec = 1;
+    private const int ConfigMemoryStatistics = 9;
 
     private static readonly Lazy<SqliteLibrary> s_used = new(Provide);
 
@@ -52,7 +53,10 @@ public sealed unsafe partial class SqliteLibrary
     {
         try
         {
-            return new SqliteLibrary(LoadFromMemory(own), null);
+            var handle = LoadFromMemory(own);
+            // SQLite's memory statistics take a process-wide lock for each allocation, so readers of different files would wait for each other.
+            _ = ((delegate* unmanaged<int, int, int>)NativeLibrary.GetExport(handle, "sqlite3_config"))(ConfigMemoryStatistics, 0);
+            return new SqliteLibrary(handle, null);
         }
         catch (Exception e) when (e is IOException or DllNotFoundException or BadImageFormatException)
         {
