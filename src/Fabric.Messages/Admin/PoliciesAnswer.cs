@@ -15,7 +15,16 @@ public sealed record PoliciesAnswer(
     ImmutableArray<PeerSetEntry> Sets,
     ImmutableArray<PolicyFaultEntry> Faults,
     ImmutableArray<string> Conditions,
-    AsOfAnswer? AsOf = null) : IMomentAnswer;
+    AsOfAnswer? AsOf = null) : IMomentAnswer
+{
+    /// <summary>The policies in audit mode that select pods here; empty for a past moment.</summary>
+    public ImmutableArray<PolicyRef> Audited
+    {
+        get;
+        // Answers of earlier agents lack it.
+        init => field = value.IsDefault ? [] : value;
+    } = [];
+}
 
 /// <summary>A pod that a policy selects, or whose policies are not known yet.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>

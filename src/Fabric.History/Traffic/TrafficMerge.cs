@@ -1,0 +1,83 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Joins the records of several nodes, so that a connection counts once.</summary>
+/// <remarks>The source's node knows the Service and the egress rule. The target's node knows the ingress rule, and so the final verdict.</remarks>
+public static class TrafficMerge
+{
+    /// <summary>How far two nodes' times for one connection may differ, by their polling and their clocks.</summary>
+    private static readonly TimeSpan s_skew = TimeSpan.FromSeconds(30);
+
+    /// <returns>One record for each flow, oldest first.</returns>
+    public static ImmutableArray<TrafficRecord> Of(IEnumerable<TrafficRecord> records)
+    {
+        var joined = records
+            .GroupBy(r => (r.Flow.Network, r.Flow.TranslatedSource ?? r.Flow.Source.Address, r.Flow.Target.Address, r.Flow.Protocol, r.Flow.Port))
+            .SelectMany(same => Join([.. same]));
+        return [.. joined.GroupBy(r => r.Flow).Select(same => same.Aggregate((a, b) => a.Plus(b))).OrderBy(r => r.Last)];
+    }
+
+    /// <param name="records">With the same addresses and port. Different pods may have had these addresses.</param>
+    private static IEnumerable<TrafficRecord> Join(TrafficRecord[] records)
+    {
+        if (records.Length == 1)
+            return records;
+        // A connection that the source's node denied never reached the other node.
+        var ends = records.ToLookup(r => r.Node == r.Flow.Target.Node ? Side.Target : r.Flow.Verdict == TrafficVerdict.Denied ? Side.Alone : Side.Source);
+        var pairs = ends[Side.Source].ToLookup(s => ends[Side.Target].Where(t => AreSame(s, t)).Select(Pods).FirstOrDefault());
+        return ends[Side.Alone].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(Pods).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
+
+        static string Pods(TrafficRecord target) => $"{target.Flow.Source} {target.Flow.Target}";
+    }
+
+    private static IEnumerable<TrafficRecord> Join(TrafficRecord[] sources, TrafficRecord[] targets)
+    {
+        if (sources.Length == 0)
+            return targets;
+        if (sources.Length == 1 && targets.Length == 1)
+        {
+            var (sent, received) = (sources[0], targets[0]);
+            // If a node has lost some of it, the other one has more.
+            var larger = (sent.Counts.Connections, sent.Counts.TotalBytes).CompareTo((received.Counts.Connections, received.Counts.TotalBytes)) > 0;
+            return [Combine(sent, received, larger && received.Flow.Verdict != TrafficVerdict.Denied ? sent : received)];
+        }
+        if (targets.Length == 1)
+            return sources.Select(sent => Combine(sent, targets[0], sent));
+        // The verdict has changed, and only the target's node can tell the connections apart by it.
+        return targets.Select(received => sources.Where(sent => Overlap(sent, received)).ToArray() is { Length: > 0 } near
+            ? Combine(Common(near), received, received) : received);
+    }
+
+    /// <summary>The last record, without what the others contradict.</summary>
+    private static TrafficRecord Common(TrafficRecord[] sources)
+    {
+        var last = sources.MaxBy(s => s.Last)!;
+        var client = sources.All(s => s.Flow.Source == last.Flow.Source) || last.Flow.TranslatedSource is not { } node
+            ? last.Flow.Source : new TrafficEnd(node, TrafficEndKind.Node, last.Node);
+        var service = sources.All(s => s.Flow.Service == last.Flow.Service) ? last.Flow.Service : null;
+        return last with { Flow = last.Flow with { Source = client, Service = service } };
+    }
+
+    private static TrafficRecord Combine(TrafficRecord sent, TrafficRecord received, TrafficRecord counted)
+    {
+        var flow = sent.Flow with { Target = received.Flow.Target, Ingress = received.Flow.Ingress };
+        var decisive = flow.Ingress is null || flow.Egress?.Verdict > flow.Ingress.Verdict ? sent : received;
+        return counted with { Flow = flow, Node = decisive.Node, Event = decisive.Event };
+    }
+
+    private static bool AreSame(TrafficRecord sent, TrafficRecord received) => Overlap(sent, received)
+        && (sent.Flow.TranslatedSource is not null || MayBeSame(sent.Flow.Source, received.Flow.Source)) && MayBeSame(sent.Flow.Target, received.Flow.Target);
+
+    private static bool MayBeSame(TrafficEnd a, TrafficEnd b) => a.Pod is null || b.Pod is null || (a.Namespace, a.Pod) == (b.Namespace, b.Pod);
+
+    private static bool Overlap(TrafficRecord a, TrafficRecord b) => a.First - s_skew <= b.Last && b.First - s_skew <= a.Last;
+
+    private enum Side
+    {
+        Source,
+        Target,
+        Alone,
+    }
+}

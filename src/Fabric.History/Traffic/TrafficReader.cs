@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.History.TrafficFile;
+
+namespace Fabric.History;
+
+/// <summary>Answers queries from a node's file of flow records, also while its agent writes. Any thread.</summary>
+public static class TrafficReader
+{
+    /// <remarks>The time range is rounded outwards to minutes, or to hours where the size limit has deleted the minutes.</remarks>
+    /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
+    public static TrafficAnswer Read(string path, NodeName node, TrafficQuery query, CancellationToken cancellationToken)
+    {
+        using var connection = Open(path, isWriter: false);
+        connection.Execute("BEGIN");
+        var (since, until) = (Math.Max(0, query.Since.ToUnixTimeMilliseconds()), (query.Until ?? DateTimeOffset.MaxValue).ToUnixTimeMilliseconds());
+        var sums = query.Limit == 0 ? [] : Sum(connection, since, until, cancellationToken);
+        using var flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
+        var (records, leftOut) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
+        foreach (var (id, sum) in sums.OrderByDescending(s => (s.Key & 1, s.Value.Counts.TotalBytes, s.Value.Counts.Connections)))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (records.Count == query.Limit)
+                break;
+            leftOut--;
+            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), path) is var found && query.Filter.MayMatch(found))
+                records.Add(new TrafficRecord(Time(sum.First), Time(sum.Last), node, sum.Event, found, sum.Counts));
+            flow.Reset();
+        }
+        var (losses, denials) = Notes(connection, node, since, until);
+        return new TrafficAnswer(node, records.ToImmutable(), leftOut, losses, query.HasDenials ? denials : []);
+    }
+
+    /// <summary>Reads whole hours from their own sums, so that a day costs little more than an hour.</summary>
+    private static Dictionary<long, FlowSum> Sum(SqliteConnection connection, long since, long until, CancellationToken cancellationToken)
+    {
+        var minutesFrom = connection.Query("SELECT minutes_from FROM meta");
+        var (from, to) = (Floor(since / 1000, Minute), Floor(until / 1000, Minute) + Minute);
+        (from, to) = (from < minutesFrom ? Floor(from, Hour) : from, to < minutesFrom ? Ceiling(to) : to);
+        var hoursFrom = Math.Min(Ceiling(from), to);
+        var hoursTo = Math.Max(Floor(to, Hour), hoursFrom);
+        using var select = connection.PrepareOnce("""
+            SELECT flow, first, last, event, connections, open, packets, bytes, reply_packets, reply_bytes FROM total
+            WHERE width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5
+            """);
+        var sums = new Dictionary<long, FlowSum>();
+        foreach (var (width, start, end) in new[] { (Minute, from, hoursFrom), (Hour, hoursFrom, hoursTo), (Minute, hoursTo, to) })
+        {
+            select.Bind(1, width).Bind(2, start).Bind(3, end).Bind(4, since).Bind(5, until);
+            while (select.Step())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(sums, select.Int64(0), out var isKnown);
+                var counts = new TrafficCounts(select.Int64(4), select.Int64(5), select.Int64(6), select.Int64(7), select.Int64(8), select.Int64(9));
+                sum = new FlowSum(isKnown ? sum.First : select.Int64(1), select.Int64(2), select.Int64(3), sum.Counts.Plus(counts));
+            }
+            select.Reset();
+        }
+        return sums;
+
+        static long Ceiling(long seconds) => Floor(seconds + Hour - 1, Hour);
+    }
+
+    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) Notes(SqliteConnection connection, NodeName node, long since, long until)
+    {
+        using var select = connection.PrepareOnce("SELECT kind, first, last, count FROM note WHERE start >= ?1 AND last >= ?2 AND first <= ?3");
+        select.Bind(1, Floor(since / 1000, Minute)).Bind(2, since).Bind(3, until);
+        var (losses, denials) = (new SortedDictionary<TrafficLossKind, TrafficLoss>(), ImmutableArray.CreateBuilder<DeniedMinute>());
+        while (select.Step())
+        {
+            var loss = new TrafficLoss(node, (TrafficLossKind)select.Int64(0), Time(select.Int64(1)), Time(select.Int64(2)), select.Int64(3));
+            if ((int)loss.Kind == Denials)
+                denials.Add(new DeniedMinute(loss.Last, loss.Count));
+            else if (Enum.IsDefined(loss.Kind))
+                losses[loss.Kind] = losses.TryGetValue(loss.Kind, out var earlier) ? earlier.Plus(loss) : loss;
+        }
+        return ([.. losses.Values], denials.ToImmutable());
+    }
+
+    private static TrafficFlow Decode(ReadOnlySpan<byte> json, string path)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(json, StoredTrafficJson.Default.TrafficFlow) ?? throw new JsonException("it is null");
+        }
+        catch (JsonException e)
+        {
+            throw new JournalException($"read {path}", $"a flow is damaged; delete the file: {e.Message}", isTransient: false, e) { IsDamage = true };
+        }
+    }
+
+    private static DateTimeOffset Time(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+
+    private readonly record struct FlowSum(long First, long Last, long Event, TrafficCounts Counts);
+}

@@ -1,0 +1,142 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.History.TrafficFile;
+
+namespace Fabric.History;
+
+/// <summary>Adds flow records to the sums of their minute and their hour, and keeps the file within its limits. One thread at a time.</summary>
+/// <remarks>Every method throws <see cref="JournalException"/> if SQLite fails.</remarks>
+public sealed class TrafficWriter : IDisposable
+{
+    private readonly SqliteConnection _connection;
+    private readonly SqliteStatement _flow, _total, _note, _recorded;
+
+    private TrafficWriter(SqliteConnection connection)
+    {
+        _connection = connection;
+        _flow = connection.Prepare("INSERT INTO flow VALUES(?1, ?2, ?3) ON CONFLICT DO UPDATE SET hour = ?2 WHERE hour < ?2");
+        _total = connection.Prepare("""
+            INSERT INTO total VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12) ON CONFLICT DO UPDATE SET
+              first = min(first, ?4), last = max(last, ?5), event = ?6, connections = connections + ?7, open = max(open, ?8),
+              packets = packets + ?9, bytes = bytes + ?10, reply_packets = reply_packets + ?11, reply_bytes = reply_bytes + ?12
+            """);
+        _note = connection.Prepare($"""
+            INSERT INTO note VALUES(?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET
+              first = min(first, ?3), last = max(last, ?4), count = iif(kind = {(int)TrafficLossKind.Sampled}, max(count, ?5), count + ?5)
+            """);
+        _recorded = connection.Prepare("UPDATE meta SET recorded_until = ?1");
+    }
+
+    /// <summary>The time of the last write; null for a new file.</summary>
+    public DateTimeOffset? RecordedUntil =>
+        _connection.Query("SELECT recorded_until FROM meta") is > 0 and var time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null;
+
+    private long UsedBytes => (_connection.Query("PRAGMA page_count") - _connection.Query("PRAGMA freelist_count")) * _connection.Query("PRAGMA page_size");
+
+    public static TrafficWriter Open(string path)
+    {
+        var connection = TrafficFile.Open(path, isWriter: true);
+        try
+        {
+            return new TrafficWriter(connection);
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Writes all or nothing.</summary>
+    public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now) => InTransaction(() =>
+    {
+        foreach (var record in records)
+            Add(record);
+        foreach (var loss in losses)
+            Note((int)loss.Kind, loss.First, loss.Last, loss.Count);
+        _recorded.Bind(1, now.ToUnixTimeMilliseconds()).Run();
+    });
+
+    /// <summary>Deletes what is too old. If the file is still too large, it deletes the oldest minutes, and only then the oldest hours.</summary>
+    public void Trim(Retention retention, DateTimeOffset now)
+    {
+        var thisHour = Floor(now.ToUnixTimeSeconds(), Hour);
+        var kept = Floor(now.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
+        if (Oldest(Hour) < kept || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < kept)
+            DeleteBefore(kept, hoursToo: true);
+        while (UsedBytes > retention.SizeBytes && Oldest(Hour) is { } hour)
+        {
+            if (Oldest(Minute) is { } minute && minute < thisHour)
+                DeleteBefore(Floor(minute, Hour) + Hour, hoursToo: false);
+            else
+                DeleteBefore(hour + Hour, hoursToo: true);
+        }
+    }
+
+    public void Dispose() => _connection.Dispose();
+
+    private void Add(TrafficRecord record)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(record.Flow, StoredTrafficJson.Default.TrafficFlow);
+        // The lowest bit lets a query put denied flows first without decoding them.
+        var id = BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(json)) << 1 | (record.Flow.Verdict == TrafficVerdict.Allowed ? 0L : 1);
+        var (second, counts) = (record.Last.ToUnixTimeSeconds(), record.Counts);
+        _flow.Bind(1, id).Bind(2, Floor(second, Hour)).BindPinned(3, json).Run();
+        foreach (var width in (ReadOnlySpan<long>)[Minute, Hour])
+        {
+            _total.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, record.First.ToUnixTimeMilliseconds())
+                .Bind(5, record.Last.ToUnixTimeMilliseconds()).Bind(6, record.Event).Bind(7, counts.Connections).Bind(8, counts.Open)
+                .Bind(9, counts.Packets).Bind(10, counts.Bytes).Bind(11, counts.ReplyPackets).Bind(12, counts.ReplyBytes).Run();
+        }
+        if (record.Flow.Verdict == TrafficVerdict.Denied)
+            Note(Denials, record.First, record.Last, counts.Connections);
+    }
+
+    private void Note(int kind, DateTimeOffset first, DateTimeOffset last, long count) => _note.Bind(1, Floor(last.ToUnixTimeSeconds(), Minute))
+        .Bind(2, kind).Bind(3, first.ToUnixTimeMilliseconds()).Bind(4, last.ToUnixTimeMilliseconds()).Bind(5, count).Run();
+
+    private long? Oldest(long width)
+    {
+        using var select = _connection.PrepareOnce("SELECT min(start) FROM total WHERE width = ?1");
+        return select.Bind(1, width).Scalar();
+    }
+
+    private void DeleteBefore(long hour, bool hoursToo)
+    {
+        InTransaction(() =>
+        {
+            Run($"DELETE FROM total WHERE width = {Minute} AND start < ?1");
+            Run("UPDATE meta SET minutes_from = max(minutes_from, ?1)");
+            if (!hoursToo)
+                return;
+            Run($"DELETE FROM total WHERE width = {Hour} AND start < ?1");
+            Run("DELETE FROM flow WHERE hour < ?1");
+            Run("DELETE FROM note WHERE start < ?1");
+        });
+        _connection.Execute("PRAGMA incremental_vacuum");
+
+        void Run(string sql)
+        {
+            using var statement = _connection.PrepareOnce(sql);
+            statement.Bind(1, hour).Run();
+        }
+    }
+
+    private void InTransaction(Action work)
+    {
+        _connection.Execute("BEGIN IMMEDIATE");
+        try
+        {
+            work();
+            _connection.Execute("COMMIT");
+        }
+        catch
+        {
+            _connection.Rollback();
+            throw;
+        }
+    }
+}

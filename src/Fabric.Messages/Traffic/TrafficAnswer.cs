@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
+/// <param name="Records">Denied and audited flows first, then the largest. They include flows that match the filter only after merging.</param>
+/// <param name="LeftOut">Further flows that the limit has excluded, whether they match the filter or not.</param>
+/// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
+public sealed record TrafficAnswer(
+    NodeName Node, ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<DeniedMinute> Denials)
+{
+    public const string Path = "/v1/traffic";
+}
+
+/// <param name="Last">The time of the minute's last denied packet.</param>
+public readonly record struct DeniedMinute(DateTimeOffset Last, long Connections);
+
+/// <summary><c>/v1/pod-names</c>, for other agents: the pods that have the addresses in <c>address</c>, or had them in the last minutes.</summary>
+public sealed record PodNamesAnswer(ImmutableArray<PodName> Pods)
+{
+    public const string Path = "/v1/pod-names";
+}
+
+/// <param name="Network">Null for the default network.</param>
+public sealed record PodName(NetworkName? Network, TrafficEnd Pod);
+
+/// <summary>As in <see cref="AdminJson"/>, every property is always present.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(TrafficAnswer))]
+[JsonSerializable(typeof(PodNamesAnswer))]
+public sealed partial class TrafficJson : JsonSerializerContext;
+
+/// <summary>The stored form of a flow leaves out what is null.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(TrafficFlow))]
+public sealed partial class StoredTrafficJson : JsonSerializerContext;

@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace Fabric.Messages;
+
+/// <summary>Selects flows. All given conditions must hold; a name may match either end.</summary>
+public sealed record TrafficFilter
+{
+    public static TrafficFilter All { get; } = new();
+
+    /// <summary>The conditions' names in URLs and on the command line.</summary>
+    public static ImmutableArray<string> Parameters { get; } = ["namespace", "pod", "service", "address", "port", "proto", "verdict"];
+
+    public string? Namespace { get; init; }
+
+    /// <summary>A pod or a workload: <c>NAME</c> or <c>NAMESPACE/NAME</c>.</summary>
+    public string? Pod { get; init; }
+
+    /// <summary><c>NAME</c> or <c>NAMESPACE/NAME</c>.</summary>
+    public string? Service { get; init; }
+
+    public Cidr? Address { get; init; }
+
+    /// <summary>The port of the target or of the Service.</summary>
+    public ushort? Port { get; init; }
+
+    public string? Protocol { get; init; }
+
+    public TrafficVerdict? Verdict { get; init; }
+
+    /// <param name="valueOf">Gives the value of one of <see cref="Parameters"/>; null or empty if it is not set.</param>
+    /// <exception cref="TrafficFilterException">A value is invalid.</exception>
+    public static TrafficFilter Parse(Func<string, string?> valueOf)
+    {
+        return new TrafficFilter
+        {
+            Namespace = Text("namespace"),
+            Pod = Text("pod"),
+            Service = Text("service"),
+            Address = Text("address") is not { } address ? null
+                : IpAddress.TryParse(address, null, out var one) ? new Cidr(one, one.Width)
+                : Cidr.TryParse(address, null, out var cidr) ? cidr : throw Invalid("address", "an IP address or a CIDR"),
+            Port = Text("port") is not { } port ? null
+                : ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
+                : throw Invalid("port", "a number from 1 to 65535"),
+            Protocol = Text("proto")?.ToLowerInvariant() switch
+            {
+                null => null,
+                ("tcp" or "udp" or "sctp" or "icmp") and var protocol => protocol,
+                _ => throw Invalid("proto", "tcp, udp, sctp or icmp"),
+            },
+            Verdict = Text("verdict")?.ToLowerInvariant() switch
+            {
+                null => null,
+                // The second names are Hubble's.
+                "allowed" or "forwarded" => TrafficVerdict.Allowed,
+                "denied" or "dropped" => TrafficVerdict.Denied,
+                "audit" => TrafficVerdict.Audit,
+                _ => throw Invalid("verdict", "allowed, denied or audit"),
+            },
+        };
+
+        string? Text(string name) => valueOf(name)?.Trim() is { Length: > 0 } text ? text : null;
+
+        TrafficFilterException Invalid(string name, string expected) => new(name, Text(name)!, expected);
+    }
+
+    public IEnumerable<(string Name, string Value)> ToParameters() =>
+        Parameters.Zip([Namespace, Pod, Service, Address?.ToString(), Port?.ToString(CultureInfo.InvariantCulture), Protocol,
+            Verdict is { } verdict ? Names.Of(verdict) : null]).Where(p => p.Second is not null).Select(p => (p.First, p.Second!));
+
+    public bool Matches(TrafficFlow flow) => Matches(flow, isPartial: false);
+
+    /// <summary>Whether one node's record can belong to a matching flow. The other node may know the Service, the verdict or a pod's name.</summary>
+    public bool MayMatch(TrafficFlow flow) => Matches(flow, flow.Source.Node != flow.Target.Node && flow.Source.Node is not null && flow.Target.Node is not null
+        || flow.TranslatedSource is not null);
+
+    private bool Matches(TrafficFlow flow, bool isPartial)
+    {
+        var mayBeNamed = isPartial && (flow.Source.IsUnnamed || flow.Target.IsUnnamed);
+        var mayHaveService = isPartial && flow.Service is null;
+        var mayBeMasqueraded = isPartial && flow.Source.Kind == TrafficEndKind.Node;
+        return (Protocol is null || Protocol == flow.ProtocolName)
+            && (Verdict is null || Verdict == flow.Verdict || isPartial)
+            && (Port is null || Port == flow.Port || Port == flow.Service?.Port || mayHaveService)
+            && (Service is null || IsCalled(Service, flow.Service?.Name) || mayHaveService)
+            && (Address is not { } block || HasAddress(flow, block) || mayHaveService)
+            && (mayBeNamed || mayBeMasqueraded || HasNames(flow.Source) || HasNames(flow.Target));
+    }
+
+    private bool HasNames(TrafficEnd end) => (Namespace is null || Namespace == end.Namespace)
+        && (Pod is null || end.Pod is not null && (IsCalled(Pod, end.ToString()) || IsCalled(Pod, end.WorkloadName)));
+
+    private static bool HasAddress(TrafficFlow flow, Cidr block) => block.Contains(flow.Source.Address) || block.Contains(flow.Target.Address)
+        || flow.Service?.Address is { } service && block.Contains(service) || flow.EgressIp is { } egress && block.Contains(egress);
+
+    private static bool IsCalled(string asked, string? name) =>
+        name is not null && (asked == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(asked));
+}
+
+/// <summary>Thrown when a parameter of a query for flow records has an invalid value.</summary>
+public sealed class TrafficFilterException(string parameter, string value, string expected) : Exception($"{parameter} '{value}' must be {expected}")
+{
+    public string Parameter { get; } = parameter;
+
+    public string Value { get; } = value;
+}

@@ -1,0 +1,116 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>What the connections of one flow record have in common: everything except the source port. Its JSON is a storage format.</summary>
+/// <param name="Target">For a connection to a Service, the endpoint.</param>
+/// <param name="Protocol">The IP protocol's number.</param>
+/// <param name="Port">The target's port; 0 for a protocol without ports.</param>
+public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Protocol, ushort Port)
+{
+    /// <summary>The target's virtual network; null for the default network.</summary>
+    public NetworkName? Network { get; init; }
+
+    public TrafficService? Service { get; init; }
+
+    /// <summary>The source address that the endpoint sees, if a node has masqueraded the client of a Service.</summary>
+    public IpAddress? TranslatedSource { get; init; }
+
+    public IpAddress? EgressIp { get; init; }
+
+    /// <summary>The result of the source's policies; null if none selects it.</summary>
+    public TrafficRuling? Egress { get; init; }
+
+    /// <summary>The result of the target's policies; null if none selects it.</summary>
+    public TrafficRuling? Ingress { get; init; }
+
+    public TrafficVerdict Verdict => Decisive?.Verdict ?? TrafficVerdict.Allowed;
+
+    /// <summary>The stricter of the two results; of equal ones, the target's.</summary>
+    [JsonIgnore]
+    public TrafficRuling? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
+
+    /// <summary><c>tcp</c>, <c>icmp</c>, or the number of an uncommon protocol.</summary>
+    [JsonIgnore]
+    public string ProtocolName => Protocol switch
+    {
+        PolicyPort.Tcp => "tcp",
+        PolicyPort.Udp => "udp",
+        PolicyPort.Sctp => "sctp",
+        1 or 58 => "icmp",
+        _ => Protocol.ToString(CultureInfo.InvariantCulture),
+    };
+
+    /// <summary><c>tcp/5432</c>, or <c>icmp</c>.</summary>
+    [JsonIgnore]
+    public string PortName => Port == 0 ? ProtocolName : string.Create(CultureInfo.InvariantCulture, $"{ProtocolName}/{Port}");
+}
+
+/// <summary>The source or target of a flow, with the names that it had at the time.</summary>
+/// <param name="Address">The unspecified address stands for the external addresses beyond a node's limit.</param>
+/// <param name="Node">The node itself, or the pod's node.</param>
+public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName? Node = null)
+{
+    public string? Namespace { get; init; }
+
+    public string? Pod { get; init; }
+
+    /// <summary>The name of the pod's Deployment, StatefulSet, DaemonSet, Job or CronJob; otherwise the pod's own.</summary>
+    public string? Workload { get; init; }
+
+    /// <summary>The labels that identify the workload, as a selector: <c>app=web,component=api</c>.</summary>
+    public string? Labels { get; init; }
+
+    /// <summary>True for a pod whose name the recording node could not find out.</summary>
+    [JsonIgnore]
+    public bool IsUnnamed => Kind == TrafficEndKind.Pod && Pod is null;
+
+    [JsonIgnore]
+    public string WorkloadName => Workload is null ? ToString() : $"{Namespace}/{Workload}";
+
+    public override string ToString() => Pod is not null ? $"{Namespace}/{Pod}"
+        : Kind == TrafficEndKind.Node ? $"node {Node}"
+        : Address.Bits == 0 ? "other addresses" : $"{Address}";
+}
+
+[JsonConverter(typeof(JsonStringEnumConverter<TrafficEndKind>))]
+public enum TrafficEndKind
+{
+    [JsonStringEnumMemberName("external")]
+    External,
+
+    [JsonStringEnumMemberName("pod")]
+    Pod,
+
+    [JsonStringEnumMemberName("node")]
+    Node,
+}
+
+/// <summary>The Service that the client connected to.</summary>
+/// <param name="Name"><c>namespace/name</c>; null if the node did not know it.</param>
+/// <param name="Address">Null if the datapath no longer had it: for denied connections and for external clients.</param>
+public sealed record TrafficService(string? Name, IpAddress? Address, ushort Port)
+{
+    public override string ToString() => Name ?? $"{Address}";
+}
+
+/// <summary>The result of one pod's policies.</summary>
+/// <param name="Policy">The policy of the deciding rule, or the policies that isolate the pod, separated by commas.</param>
+/// <param name="Rule">The rule's place in its policy, such as <c>ingress[0]</c>; null if no rule matched.</param>
+public sealed record TrafficRuling(TrafficVerdict Verdict, string Reason, string? Policy = null, string? Rule = null);
+
+/// <summary>In the order of strictness.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<TrafficVerdict>))]
+public enum TrafficVerdict
+{
+    [JsonStringEnumMemberName("allowed")]
+    Allowed,
+
+    /// <summary>The connection passed, but a policy in audit mode would have denied it.</summary>
+    [JsonStringEnumMemberName("audit")]
+    Audit,
+
+    [JsonStringEnumMemberName("denied")]
+    Denied,
+}

@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace Fabric.Messages;
+
+/// <summary>A query for a node's flow records.</summary>
+/// <param name="Until">Null: now.</param>
+public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, TrafficFilter Filter)
+{
+    public const int DefaultLimit = 10_000, MaxLimit = 100_000;
+
+    public static ImmutableArray<string> Parameters { get; } = ["since", "until", "limit", "denials", .. TrafficFilter.Parameters];
+
+    /// <summary>The most records of one node.</summary>
+    public int Limit { get; init; } = DefaultLimit;
+
+    /// <summary>Whether to fill in <see cref="TrafficAnswer.Denials"/>.</summary>
+    public bool HasDenials { get; init; }
+
+    /// <summary>Without <c>since</c>, it asks for the last hour.</summary>
+    /// <exception cref="TrafficFilterException">A value is invalid.</exception>
+    public static TrafficQuery Parse(Func<string, string?> valueOf, DateTimeOffset now)
+    {
+        return new TrafficQuery(Time("since") ?? now.AddHours(-1), Time("until"), TrafficFilter.Parse(valueOf))
+        {
+            Limit = valueOf("limit") is not { } limit ? DefaultLimit
+                : int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= MaxLimit ? number
+                : throw new TrafficFilterException("limit", limit, $"a number from 0 to {MaxLimit}"),
+            HasDenials = valueOf("denials") switch
+            {
+                null or "false" => false,
+                "true" => true,
+                var other => throw new TrafficFilterException("denials", other, "true or false"),
+            },
+        };
+
+        DateTimeOffset? Time(string name) => valueOf(name) is not { } text ? null
+            : EventBound.TryParse(text, now, out var bound) && bound.Time is { } time ? time
+            : throw new TrafficFilterException(name, text, "a time, such as 10m or 2026-05-04T03:02:01Z");
+    }
+
+    /// <summary>The path and query string of the admin route.</summary>
+    public string ToPath() => string.Create(CultureInfo.InvariantCulture, $"{TrafficAnswer.Path}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}")
+        + (Until is { } until ? $"&until={Rfc3339TimeConverter.Text(until)}" : "") + (HasDenials ? "&denials=true" : "")
+        + string.Concat(Filter.ToParameters().Select(p => $"&{p.Name}={Uri.EscapeDataString(p.Value)}"));
+}

@@ -1,0 +1,40 @@
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>A flow record: the sums of a flow's connections over a time range.</summary>
+/// <param name="Node">The node that recorded it. If both nodes did, the one that gave the verdict.</param>
+/// <param name="Event">The position of that node's journal at <paramref name="Last"/>, as <c>--at '#N'</c> takes it.</param>
+public sealed record TrafficRecord(DateTimeOffset First, DateTimeOffset Last, NodeName Node, long Event, TrafficFlow Flow, TrafficCounts Counts)
+{
+    /// <summary>The sum with another record of the same flow.</summary>
+    public TrafficRecord Plus(TrafficRecord other) => (other.Last > Last ? other : this) with
+    {
+        First = other.First < First ? other.First : First, Counts = Counts.Plus(other.Counts),
+    };
+}
+
+/// <summary>Packets and bytes are 0 where the datapath does not count them. Bytes include the IP header.</summary>
+/// <param name="Connections">New connections, or denied attempts.</param>
+/// <param name="Open">The most connections that were seen open at once.</param>
+/// <param name="Packets">From the source to the target.</param>
+public readonly record struct TrafficCounts(long Connections, long Open = 0, long Packets = 0, long Bytes = 0, long ReplyPackets = 0, long ReplyBytes = 0)
+{
+    [JsonIgnore]
+    public long TotalPackets => Packets + ReplyPackets;
+
+    [JsonIgnore]
+    public long TotalBytes => Bytes + ReplyBytes;
+
+    /// <summary>Adds the counts of another time.</summary>
+    public TrafficCounts Plus(TrafficCounts other) => And(other) with { Open = Math.Max(Open, other.Open) };
+
+    /// <summary>Adds the counts of other connections in the same time.</summary>
+    public TrafficCounts And(TrafficCounts other) => new(Connections + other.Connections, Open + other.Open,
+        Packets + other.Packets, Bytes + other.Bytes, ReplyPackets + other.ReplyPackets, ReplyBytes + other.ReplyBytes);
+
+    /// <summary>The growth since earlier counts; never negative.</summary>
+    public TrafficCounts Since(TrafficCounts earlier) => new(Math.Max(0, Connections - earlier.Connections), Open,
+        Math.Max(0, Packets - earlier.Packets), Math.Max(0, Bytes - earlier.Bytes),
+        Math.Max(0, ReplyPackets - earlier.ReplyPackets), Math.Max(0, ReplyBytes - earlier.ReplyBytes));
+}

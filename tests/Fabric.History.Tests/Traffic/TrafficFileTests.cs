@@ -1,0 +1,110 @@
+using Fabric.Actors;
+using Fabric.Messages;
+using static Fabric.History.Tests.Traffic.Flows;
+
+namespace Fabric.History.Tests.Traffic;
+
+public sealed class TrafficFileTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
+
+    private string File => Path.Combine(_folder.FullName, TrafficFile.Name);
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public void Any_range_of_minutes_has_the_sum_of_its_records()
+    {
+        var random = new Random(40);
+        var written = Enumerable.Range(0, 300).Select(minute => Record(Direct, random.Next(1, 100), at: Noon.AddMinutes(minute).AddSeconds(30))).ToArray();
+        Write(written);
+        for (var round = 0; round < 200; round++)
+        {
+            var first = random.Next(written.Length);
+            var wanted = written[first..random.Next(first + 1, written.Length + 1)];
+            var found = Assert.Single(Read(wanted[0].First.AddSeconds(-random.Next(60)), wanted[^1].Last.AddSeconds(random.Next(60))).Records);
+            Assert.Equal(wanted.Aggregate((a, b) => a.Plus(b)), found);
+        }
+    }
+
+    [Fact]
+    public void The_limit_keeps_denied_flows_and_the_largest()
+    {
+        Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n)), Record(Direct with { Ingress = Denial })]);
+        var answer = TrafficReader.Read(File, A, new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 3, HasDenials = true }, default);
+        Assert.Equal([5432, 5, 4], answer.Records.Select(r => (int)r.Flow.Port));
+        Assert.Equal((3, new DeniedMinute(Noon, 1)), (answer.LeftOut, answer.Denials.Single()));
+    }
+
+    [Fact]
+    public void Losses_are_summed_and_a_sampling_rate_is_not()
+    {
+        using (var writer = TrafficWriter.Open(File))
+        {
+            foreach (var (seconds, count) in new[] { (0, 4), (10, 8), (600, 2) })
+            {
+                var at = Noon.AddSeconds(seconds);
+                writer.Write([], [new(A, TrafficLossKind.Sampled, at, at, count), new(A, TrafficLossKind.Denied, at, at, count)], at);
+            }
+        }
+        Assert.Equal([8, 14], Read(Noon).Losses.Select(loss => loss.Count));
+        Assert.Empty(Read(Noon.AddHours(1)).Losses);
+    }
+
+    [Fact]
+    public void Records_are_deleted_by_age()
+    {
+        Write([Record(Direct, 1), Record(Direct, 2, at: Noon.AddDays(2))]);
+        using (var writer = TrafficWriter.Open(File))
+            writer.Trim(new Retention(TimeSpan.FromDays(1), long.MaxValue), Noon.AddDays(2));
+        Assert.Equal(2, Assert.Single(Read(Noon).Records).Counts.Connections);
+    }
+
+    [Fact]
+    public void The_size_limit_costs_the_minutes_of_old_hours_before_any_sum()
+    {
+        const long Limit = 1 << 20;
+        Write([.. from minute in Enumerable.Range(0, 600) from port in Enumerable.Range(1, 100)
+            select Record(Direct with { Port = (ushort)port }, at: Noon.AddMinutes(minute))]);
+        Assert.True(new FileInfo(File).Length > 2 * Limit);
+        using (var writer = TrafficWriter.Open(File))
+            writer.Trim(new Retention(TimeSpan.FromDays(7), Limit), Noon.AddMinutes(599));
+
+        Assert.InRange(new FileInfo(File).Length, Limit / 4, Limit);
+        Assert.Equal(60_000, Read(Noon).Records.Sum(r => r.Counts.Connections));
+        Assert.Equal(6_000, Read(Noon.AddMinutes(10), Noon.AddMinutes(11)).Records.Sum(r => r.Counts.Connections));
+        Assert.Equal(200, Read(Noon.AddMinutes(590), Noon.AddMinutes(591)).Records.Sum(r => r.Counts.Connections));
+    }
+
+    [Fact]
+    public void A_file_of_something_else_is_damage()
+    {
+        System.IO.File.WriteAllText(File, new string('x', 5000));
+        Assert.True(Assert.Throws<JournalException>(() => TrafficWriter.Open(File)).IsDamage);
+    }
+
+    [Fact]
+    public void The_stored_form_of_a_flow_stays_readable()
+    {
+        const string Stored = """
+            {"source":{"address":"10.244.1.5","kind":"pod","node":"a","namespace":"shop","pod":"web-1","workload":"web","labels":"app=web"},
+             "target":{"address":"192.0.2.1","kind":"external"},"protocol":6,"port":5432,"network":"blue",
+             "service":{"name":"shop/db","address":"10.96.0.9","port":80},"translatedSource":"10.244.1.1","egressIp":"192.0.2.9",
+             "egress":{"verdict":"denied","reason":"no rule of NetworkPolicy shop/db allows it","policy":"NetworkPolicy shop/db"},"verdict":"denied"}
+            """;
+        Assert.Equal(Direct with
+        {
+            Target = External("192.0.2.1"), Network = new NetworkName("blue"), Service = Service, Egress = Denial,
+            TranslatedSource = IpAddress.Parse("10.244.1.1"), EgressIp = IpAddress.Parse("192.0.2.9"),
+        }, System.Text.Json.JsonSerializer.Deserialize(Stored, StoredTrafficJson.Default.TrafficFlow));
+    }
+
+    private void Write(TrafficRecord[] records)
+    {
+        using var writer = TrafficWriter.Open(File);
+        writer.Write(records, [], Noon);
+    }
+
+    private TrafficAnswer Read(DateTimeOffset since, DateTimeOffset? until = null) =>
+        TrafficReader.Read(File, A, new TrafficQuery(since, until, TrafficFilter.All), default);
+}
