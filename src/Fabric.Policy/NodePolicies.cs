@@ -16,6 +16,7 @@ public sealed class NodePolicies
     private readonly PriorityPlaces _places = new();
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
     private readonly HashSet<string> _logging = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _auditing = new(StringComparer.Ordinal);
     private readonly Dictionary<string, NetworkName> _attachments = new(StringComparer.Ordinal);
     private readonly PolicyPods _pods = new();
     private readonly UsedRules _rules = new();
@@ -47,11 +48,13 @@ public sealed class NodePolicies
 
     /// <summary>A namespace's labels. Until they are known, it has only its name as one.</summary>
     /// <param name="logsDrops">Whether to log what its isolated pods drop.</param>
-    public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels, bool logsDrops = false)
+    /// <param name="isAudited">Whether its own policies are in audit mode. That never extends to ClusterNetworkPolicies.</param>
+    public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels, bool logsDrops = false, bool isAudited = false)
     {
         var (old, @new) = (LabelsOf(name), NamespaceLabels.Of(name, labels));
         _namespaces[name] = @new;
         var isSame = logsDrops ? !_logging.Add(name) : !_logging.Remove(name);
+        isSame &= isAudited ? !_auditing.Add(name) : !_auditing.Remove(name);
         if (isSame && old.SequenceEqual(@new))
             return;
         foreach (var pod in _pods.In(name))
@@ -61,6 +64,7 @@ public sealed class NodePolicies
     public void RemoveNamespace(string name)
     {
         _logging.Remove(name);
+        _auditing.Remove(name);
         if (!_namespaces.Remove(name))
             return;
         foreach (var pod in _pods.In(name))
@@ -134,6 +138,14 @@ public sealed class NodePolicies
         return new PoliciesChanged(because, rules, removedRules, sets, removedSets, pods, freedPods);
     }
 
+    /// <summary>Its rule numbers are those of the last <see cref="ChangeFrom"/>.</summary>
+    public AuditedPolicies Audited()
+    {
+        var pods = _pods.In(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
+        return pods.Length == 0 ? AuditedPolicies.None
+            : new AuditedPolicies([.. pods.SelectMany(p => p.Audited).Distinct().Order()], pods.ToImmutableDictionary(p => p.Key, p => p.BuildAudited()));
+    }
+
     private void Replace(PolicyDefinition policy)
     {
         var old = _policies.GetValueOrDefault(policy.Ref);
@@ -180,7 +192,7 @@ public sealed class NodePolicies
                 var rules = networks.Find(n => n.Network == on.Network);
                 if (rules is null)
                     networks.Add(rules = new PodRules(entry.Namespace, entry.Name, on.Network) { LogsDrops = _logging.Contains(entry.Namespace) });
-                rules.Add(policy.Definition, on, pod);
+                rules.Add(policy.Definition, on, pod, policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditing.Contains(ns));
             }
         }
         return networks.Where(n => !n.IsEmpty);

@@ -28,6 +28,9 @@ public sealed record PolicyDefinition
     /// <summary>Whether to log what its rules deny.</summary>
     public bool LogsDrops { get; init; }
 
+    /// <summary>Audit mode: it neither isolates nor denies, and flow records say what it would drop.</summary>
+    public bool IsAudited { get; init; }
+
     public ImmutableArray<PolicyProblem> Problems { get; init; } = [];
 }
 

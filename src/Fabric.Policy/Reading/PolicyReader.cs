@@ -17,10 +17,13 @@ public static partial class PolicyReader
     /// </summary>
     public const string LogDrops = "fabric.cni.dev/log-drops";
 
+    /// <summary>The annotation that puts a policy, or all policies of a Namespace, into audit mode: <c>true</c> or <c>false</c>.</summary>
+    public const string Audit = "fabric.cni.dev/audit";
+
     public static PolicyDefinition Read(NetworkPolicyObject o)
     {
         var problems = new ProblemList();
-        return NamespacedPolicyReader.Read(Ref(NetworkPolicyObject.Resource, o), o.Spec, problems) with { Problems = problems.ToImmutable() };
+        return Finish(NamespacedPolicyReader.Read(Ref(NetworkPolicyObject.Resource, o), o.Spec, problems), o.Metadata, problems);
     }
 
     public static PolicyDefinition Read(ClusterNetworkPolicyObject o)
@@ -29,24 +32,38 @@ public static partial class PolicyReader
         var policy = ClusterPolicyReader.Read(Ref(ClusterNetworkPolicyObject.Resource, o), o.Spec, problems);
         if (LogsDrops(o.Metadata) is var (logsDrops, problem) && problem is not null)
             problems.Add(problem);
-        return policy with { LogsDrops = logsDrops, Problems = problems.ToImmutable() };
+        return Finish(policy with { LogsDrops = logsDrops }, o.Metadata, problems);
     }
 
     /// <summary>What an object's annotation <see cref="LogDrops"/> says, and what is wrong with it.</summary>
-    public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => metadata.Annotations?.GetValueOrDefault(LogDrops) switch
-    {
-        "true" => (true, null),
-        null or "false" => (false, null),
-        var other => (false, new PolicyProblem($"metadata.annotations[{LogDrops}]", other, "must be true or false; dropped packets are not logged")),
-    };
+    public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => Flag(metadata, LogDrops, "dropped packets are not logged");
+
+    /// <summary>What an object's annotation <see cref="Audit"/> says, and what is wrong with it.</summary>
+    public static (bool IsAudited, PolicyProblem? Problem) IsAudited(ObjectMeta metadata) => Flag(metadata, Audit, "audit mode is off");
 
     public static PolicyDefinition Read(MultiNetworkPolicyObject o)
     {
         var problems = new ProblemList();
         var policy = Ref(MultiNetworkPolicyObject.Resource, o);
         var attachments = Attachments(o.Metadata, problems);
-        return NamespacedPolicyReader.Read(policy, o.Spec, problems) with { Attachments = attachments, Problems = problems.ToImmutable() };
+        return Finish(NamespacedPolicyReader.Read(policy, o.Spec, problems) with { Attachments = attachments }, o.Metadata, problems);
     }
+
+    private static PolicyDefinition Finish(PolicyDefinition policy, ObjectMeta metadata, ProblemList problems)
+    {
+        var (isAudited, problem) = IsAudited(metadata);
+        if (problem is not null)
+            problems.Add(problem);
+        return policy with { IsAudited = isAudited, Problems = problems.ToImmutable() };
+    }
+
+    private static (bool, PolicyProblem?) Flag(ObjectMeta metadata, string annotation, string consequence) =>
+        metadata.Annotations?.GetValueOrDefault(annotation) switch
+        {
+            "true" => (true, null),
+            null or "false" => (false, null),
+            var other => (false, new PolicyProblem($"metadata.annotations[{annotation}]", other, $"must be true or false; {consequence}")),
+        };
 
     public static PolicyRef Ref<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject => new(kind.Kind, kind.IsNamespaced ? o.Metadata.Namespace ?? "" : null, o.Metadata.Name ?? "");

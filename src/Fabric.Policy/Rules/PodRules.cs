@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -9,6 +10,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     private readonly List<(NodeRule Rule, PolicyPort? Port)> _rules = [];
     private readonly SortedSet<PolicyRef> _ingress = [];
     private readonly SortedSet<PolicyRef> _egress = [];
+    private readonly HashSet<PolicyRef> _audited = [];
 
     public string Key { get; } = PodPolicies.KeyOf(ns, name, network);
 
@@ -18,9 +20,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
 
     public bool LogsDrops { get; init; }
 
-    public bool IsIngressIsolated { get; private set; }
-
-    public bool IsEgressIsolated { get; private set; }
+    public IEnumerable<PolicyRef> Audited => _audited;
 
     public IEnumerable<NodeRule> Rules => _rules.Select(r => r.Rule);
 
@@ -28,15 +28,16 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     public PodPolicies? Built { get; set; }
 
     /// <summary>Nothing is limited or judged.</summary>
-    public bool IsEmpty => !IsClosed && !IsIngressIsolated && !IsEgressIsolated && _rules.Count == 0;
+    public bool IsEmpty => !IsClosed && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
 
     public static PodRules Closed(string ns, string name, NetworkName? network, bool logsDrops) =>
-        new(ns, name, network) { IsClosed = true, IsIngressIsolated = true, IsEgressIsolated = true, LogsDrops = logsDrops };
+        new(ns, name, network) { IsClosed = true, LogsDrops = logsDrops };
 
-    public void Add(PolicyDefinition policy, PolicyNetwork on, PolicyPod pod)
+    /// <param name="isAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
+    public void Add(PolicyDefinition policy, PolicyNetwork on, PolicyPod pod, bool isAudited)
     {
-        IsIngressIsolated |= policy.IsolatesIngress;
-        IsEgressIsolated |= policy.IsolatesEgress;
+        if (isAudited)
+            _audited.Add(policy.Ref);
         if (policy.IsolatesIngress)
             _ingress.Add(policy.Ref);
         if (policy.IsolatesEgress)
@@ -45,12 +46,28 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             _rules.AddRange(rule.PortsOf(pod).Select(port => (rule, port)));
     }
 
-    public PodPolicies Build() => Built ??= new PodPolicies(ns, name, network, IsClosed, IsIngressIsolated, IsEgressIsolated,
-        [.. _rules.Select(r => new AppliedRule(r.Rule.Id, r.Port)).OrderBy(r => r.Rule).ThenBy(r => r.Port)])
+    /// <summary>What the flows enforce.</summary>
+    public PodPolicies Build() => Built ??= Build(_audited);
+
+    /// <summary>What they would enforce without audit mode.</summary>
+    public PodPolicies BuildAudited() => Build([]);
+
+    private PodPolicies Build(HashSet<PolicyRef> audited)
     {
-        IngressPolicies = _ingress.Count == 0 ? null : [.. _ingress],
-        EgressPolicies = _egress.Count == 0 ? null : [.. _egress],
-        // Nothing is dropped for want of a rule where no policy isolates the pod.
-        LogsDrops = LogsDrops && (IsIngressIsolated || IsEgressIsolated),
-    };
+        ImmutableArray<PolicyRef> ingress = [.. _ingress.Except(audited)], egress = [.. _egress.Except(audited)];
+        var (isIngressIsolated, isEgressIsolated) = (IsClosed || !ingress.IsEmpty, IsClosed || !egress.IsEmpty);
+        return new PodPolicies(ns, name, network, IsClosed, isIngressIsolated, isEgressIsolated,
+            [.. _rules.Where(r => IsEnforced(r.Rule.Content)).Select(r => new AppliedRule(r.Rule.Id, r.Port)).OrderBy(r => r.Rule).ThenBy(r => r.Port)])
+        {
+            IngressPolicies = ingress.IsEmpty ? null : ingress,
+            EgressPolicies = egress.IsEmpty ? null : egress,
+            // Nothing is dropped for want of a rule where no policy isolates the pod.
+            LogsDrops = LogsDrops && (isIngressIsolated || isEgressIsolated),
+        };
+
+        // An audited policy still allows, or audit mode would cut the connections that only this policy permits.
+        bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy) || (rule.Tier == PolicyTier.NetworkPolicy
+            ? rule.Direction == PolicyDirection.Ingress ? isIngressIsolated : isEgressIsolated
+            : rule.Action == PolicyAction.Accept);
+    }
 }
