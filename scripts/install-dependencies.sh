@@ -41,6 +41,8 @@ bgp         bird2                        bird
 tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
+tests       tcpdump                      tcpdump
+tests       nfdump                       nfcapd
 tests       fish                         fish
 tests       zsh                          zsh
 tests       curl                         curl
@@ -117,7 +119,7 @@ guarding=0
 # already says so for all of ours stays as it is.
 guard_services() {
   if [ -e "$policy" ] && ! grep -qsF "$mark" "$policy"; then
-    if denied openvswitch-switch && denied etcd && denied containerd && denied frr && denied bird; then return; fi
+    if denied openvswitch-switch && denied etcd && denied containerd && denied frr && denied bird && denied nfdump; then return; fi
     mv "$policy" "$saved"
   fi
   guarding=1

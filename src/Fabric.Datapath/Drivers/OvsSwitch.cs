@@ -164,6 +164,13 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         return [.. meters];
     }
 
+    public async Task<ulong> CountMeterDropsAsync(uint meter, CancellationToken cancellationToken)
+    {
+        ulong dropped = 0;
+        await OpenFlowAsync($"read meter {meter}", async connection => dropped = await connection.CountMeterDropsAsync(meter, cancellationToken));
+        return dropped;
+    }
+
     public Task SetMeterAsync(Meter meter, CancellationToken cancellationToken) =>
         OpenFlowAsync($"set meter {meter.Id}", connection => connection.SetMeterAsync(meter, cancellationToken));
 

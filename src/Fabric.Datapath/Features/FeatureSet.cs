@@ -5,6 +5,7 @@ using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Routing;
 using Fabric.Datapath.Services;
+using Fabric.Datapath.Traffic;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
@@ -32,12 +33,14 @@ public sealed record FeatureSet
 
     public bool LogsDrops { get; init; }
 
+    public bool RecordsTraffic { get; init; }
+
     public FlowPlan NewFlowPlan() => new(
         [
             new ServiceFlowSource(NodePortCidrs),
             new EgressPlan(NotMasqueraded),
             new RoutingPlan(),
-            new PolicyFlowSource(LogsDrops),
+            new PolicyFlowSource(RecordsTraffic ? DropCopies.All : LogsDrops ? DropCopies.Logged : DropCopies.None),
         ]);
 
     public ImmutableArray<HostFeature> NewHostFeatures() =>
@@ -45,6 +48,7 @@ public sealed record FeatureSet
         ServiceHostSetup.Feature(ServiceCidrs, NodePortCidrs, MinConntrackEntries),
         EgressHostSetup.Of,
         RoutingHostSetup.Feature(),
+        _ => new TrafficHostSetup(RecordsTraffic),
     ];
 
     /// <summary>Removes what features keep on the host beside the gateway device and the nftables table.</summary>

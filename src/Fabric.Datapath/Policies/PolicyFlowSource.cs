@@ -8,8 +8,8 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Datapath.Policies;
 
 /// <summary>The flows of network policies, and the meter for copies of the packets that they drop.</summary>
-/// <param name="logsDrops">Whether pods and rules that ask for it have their drops logged. The datapath must have meters.</param>
-public sealed class PolicyFlowSource(bool logsDrops) : IFlowSource, IRefusalSource
+/// <param name="copies">Without meters in the datapath, the agent gets none.</param>
+public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalSource
 {
     private PolicyPlan? _plan;
 
@@ -22,11 +22,17 @@ public sealed class PolicyFlowSource(bool logsDrops) : IFlowSource, IRefusalSour
     /// <summary>The flows that drop what waits for <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
 
-    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => _plan = new PolicyPlan(state.Bridge.Configured!, logsDrops && hasMeters);
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters) =>
+        _plan = new PolicyPlan(state.Bridge.Configured!, hasMeters ? copies : DropCopies.None);
 
     public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, Servers);
 
-    public IEnumerable<Meter> MetersOf(NodeState state) => logsDrops && state.Policies.LogsDrops ? [PolicyFlows.DropMeter] : [];
+    public IEnumerable<Meter> MetersOf(NodeState state) => copies switch
+    {
+        DropCopies.All when !state.Policies.Pods.IsEmpty => [PolicyFlows.RecordMeter],
+        DropCopies.Logged when state.Policies.LogsDrops => [PolicyFlows.DropMeter],
+        _ => [],
+    };
 
     public bool IsFilter(PersistenceId owner) => owner.Kind == PolicyOwner.Kind;
 
@@ -47,4 +53,16 @@ public sealed class PolicyFlowSource(bool logsDrops) : IFlowSource, IRefusalSour
             .Concat(change.Rules.Select(r => r.Id).Concat(change.RemovedRules).Select(rule => new PersistenceId(PolicyOwner.Kind, $"{rule}")))
             .Concat(addresses.Select(a => PolicyOwner.Of(new Cidr(a.Address, a.Address.Width))));
     }
+}
+
+/// <summary>Which of the packets that policies drop are copied to the agent.</summary>
+public enum DropCopies
+{
+    None,
+
+    /// <summary>Those of the pods and rules that ask for a log.</summary>
+    Logged,
+
+    /// <summary>For flow records.</summary>
+    All,
 }

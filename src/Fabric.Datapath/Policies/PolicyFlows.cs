@@ -172,6 +172,9 @@ internal static class PolicyFlows
     /// </summary>
     internal static Meter DropMeter { get; } = new(Meter.Controller, RateKilobits: 32, BurstKilobits: 64);
 
+    /// <summary>The same meter while flow records are on: about 800 SYN packets a second.</summary>
+    internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: 1024);
+
     private static PolicyPart ToNode(PersistenceId owner, Match match, bool isClosed, int clause)
     {
         var (table, id) = NodeConjunction(isClosed);

@@ -7,10 +7,9 @@ namespace Fabric.Datapath.Policies;
 
 /// <summary>The flows of policies for a node's state. A change costs as much as the rules, pods and addresses that it touches.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
-/// <param name="logsDrops">Whether flows that drop may send the agent copies.</param>
-internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, bool logsDrops)
+internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies copies)
 {
-    private readonly SharedFlows _flows = new(logsDrops);
+    private readonly SharedFlows _flows = new(copies);
     private readonly Dictionary<uint, PlannedRule> _rules = [];
     private readonly Dictionary<AttachmentId, PlannedPod> _pods = [];
     private readonly PolicyPart[] _ofNode = [.. PolicyFlows.OfNode(bridge), .. MidStreamFlows.OfAll()];

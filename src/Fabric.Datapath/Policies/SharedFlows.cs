@@ -6,8 +6,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Datapath.Policies;
 
 /// <summary>Flows that are made of the parts of several rules. Only flows whose parts have changed are made anew.</summary>
-/// <param name="logsDrops">Whether flows that drop may send the agent copies.</param>
-internal sealed class SharedFlows(bool logsDrops)
+internal sealed class SharedFlows(DropCopies copies)
 {
     private readonly Dictionary<PersistenceId, Dictionary<FlowKey, Shared>> _byOwner = [];
     private readonly HashSet<PersistenceId> _changed = [];
@@ -20,7 +19,7 @@ internal sealed class SharedFlows(bool logsDrops)
             if (!_byOwner.TryGetValue(part.Owner, out var flows))
                 _byOwner[part.Owner] = flows = [];
             if (!flows.TryGetValue(part.Key, out var flow))
-                flows[part.Key] = flow = new Shared(logsDrops);
+                flows[part.Key] = flow = new Shared(copies);
             if (flow.Add(part))
                 _changed.Add(part.Owner);
         }
@@ -58,7 +57,7 @@ internal sealed class SharedFlows(bool logsDrops)
         _changed.Clear();
     }
 
-    private sealed class Shared(bool logsDrops)
+    private sealed class Shared(DropCopies copies)
     {
         private readonly List<(PolicyPart Part, int Sources)> _parts = new(1);
         private PlannedFlow? _made;
@@ -105,7 +104,7 @@ internal sealed class SharedFlows(bool logsDrops)
         {
             var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ThenBy(p => p.Rule).ToArray();
             return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)]
-                : inOrder[0].IsDrop && !logsDrops ? ActionList.Drop
+                : inOrder[0].IsDrop && copies != DropCopies.Logged ? PolicyFlows.DropAnd(copies == DropCopies.All)
                 : inOrder[0].Actions;
         }
     }

@@ -8,6 +8,7 @@ using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Compatibility.Linen;
 using Fabric.Node.Compatibility.Ovn4nfv;
 using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Connections;
 using Fabric.Node.Egress;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
@@ -17,6 +18,7 @@ using Fabric.Node.Policies;
 using Fabric.Node.Remoting;
 using Fabric.Node.Routing;
 using Fabric.Node.Services;
+using Fabric.Node.Traffic;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
@@ -58,6 +60,7 @@ internal static class AgentFeatures
             services.AddVSwitchPeers();
         if (options.HasFlannelPeers)
             services.AddPart<FlannelPeers>();
+        services.AddPodNames().AddFlowRecords(options);
         if (hasKubernetes && options.FollowsPolicies)
             services.AddConnectionRecord();
         if (hasKubernetes && options.FollowsPolicies && options.LoggedDrops != LoggedDrops.Off)

@@ -65,6 +65,9 @@ public sealed record NodeOptions
 
     public LoggedDrops LoggedDrops { get; init; }
 
+    /// <summary>Null if flow records are off.</summary>
+    public FlowRecordOptions? FlowRecords { get; init; }
+
     /// <summary>For whom the node's flows translate connections to Services.</summary>
     public ServiceScope Services { get; init; }
 
@@ -75,7 +78,7 @@ public sealed record NodeOptions
     internal FeatureSet Datapath => new()
     {
         ServiceCidrs = ServiceCidrs, NodePortCidrs = NodePortCidrs, NotMasqueraded = NoMasqueradeCidrs, MinConntrackEntries = MinConntrackEntries,
-        LogsDrops = LoggedDrops != LoggedDrops.Off,
+        LogsDrops = LoggedDrops != LoggedDrops.Off, RecordsTraffic = FlowRecords is not null,
     };
 
     /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
-using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -13,83 +11,86 @@ namespace Fabric.Node.Options;
 /// <summary>Turns texts into <see cref="NodeOptions"/>, and reports all mistakes together.</summary>
 public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
 {
+    private readonly OptionValues _values = new(raw, errors);
+
     /// <param name="hostName">The node's name if the options do not give one.</param>
     /// <returns>Null if there was any error.</returns>
     public NodeOptions? Run(string hostName)
     {
         var overlay = Overlay();
-        var clusterCidrs = Cidrs("cluster-cidr", required: true);
+        var clusterCidrs = _values.Cidrs("cluster-cidr", required: true);
         var store = ClusterStore();
         var options = new NodeOptions
         {
             NodeName = NodeName(hostName),
-            StateDir = AbsolutePath("state-dir"),
+            StateDir = _values.AbsolutePath("state-dir"),
             ClusterStore = store,
             ClusterName = ClusterName(),
             ClusterCidrs = clusterCidrs,
-            PodCidrSource = OneOf("pod-cidr-source", PodCidr.SourceFabric, PodCidr.SourceKubernetes),
+            PodCidrSource = _values.OneOf("pod-cidr-source", PodCidr.SourceFabric, PodCidr.SourceKubernetes),
             NodePrefixLength = PrefixLength("node-prefix-length", 8, 30, clusterCidrs.FirstOrDefault(c => !c.IsV6)),
             NodePrefixLengthV6 = PrefixLength("node-prefix-length-v6", 16, 120, clusterCidrs.FirstOrDefault(c => c.IsV6)),
-            UnderlayAddresses = Addresses("underlay-address"),
-            RoutingMode = Enum.Parse<RoutingMode>(OneOf("routing-mode", "tunnel", "hybrid", "native"), ignoreCase: true),
-            Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), AbsolutePath("bgp-dir"), Number("bgp-table", 1, 252)),
+            UnderlayAddresses = _values.Addresses("underlay-address"),
+            RoutingMode = Enum.Parse<RoutingMode>(_values.OneOf("routing-mode", "tunnel", "hybrid", "native"), ignoreCase: true),
+            Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(_values.OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), _values.AbsolutePath("bgp-dir"), _values.Number("bgp-table", 1, 252)),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
-            ServiceCidrs = Cidrs("service-cidr", required: false),
-            NoMasqueradeCidrs = Cidrs("no-masquerade-cidr", required: false),
+            ServiceCidrs = _values.Cidrs("service-cidr", required: false),
+            NoMasqueradeCidrs = _values.Cidrs("no-masquerade-cidr", required: false),
             Kubernetes = Kubernetes(store),
             StartupTaint = raw.Text("startup-taint") is { Length: > 0 } taint ? taint : null,
             BridgeResources = Bridges(),
-            FollowsPolicies = OneOf("network-policy", "on", "off") == "on",
-            Services = OneOf("services", "off", "pods", "all") switch
+            FollowsPolicies = _values.OneOf("network-policy", "on", "off") == "on",
+            Services = _values.OneOf("services", "off", "pods", "all") switch
             {
                 "all" => ServiceScope.All,
                 "pods" => ServiceScope.Pods,
                 _ => ServiceScope.Off,
             },
-            NodePortCidrs = Cidrs("nodeport-addresses", required: false),
+            NodePortCidrs = _values.Cidrs("nodeport-addresses", required: false),
             MinConntrackEntries = raw.Text("conntrack-min") switch
             {
                 "off" => 0,
                 // Twice kube-proxy's default, because a connection has entries in up to three of the bridge's zones too.
                 "auto" => Math.Max(262_144, 65_536 * Environment.ProcessorCount),
-                _ => Number("conntrack-min", 1024, 1 << 28),
+                _ => _values.Number("conntrack-min", 1024, 1 << 28),
             },
-            LoggedDrops = OneOf("log-drops", "annotated", "all", "off") switch
+            LoggedDrops = _values.OneOf("log-drops", "annotated", "all", "off") switch
             {
                 "all" => LoggedDrops.All,
                 "off" => LoggedDrops.Off,
                 _ => LoggedDrops.Annotated,
             },
-            HasVSwitchPeers = OneOf("k-vswitch-peers", "on", "off") == "on",
-            HasFlannelPeers = OneOf("flannel-peers", "on", "off") == "on",
-            Vni = new Vni((uint)Number("vni", (int)Vni.Min, (int)Vni.Max)),
-            MtuBytes = raw.Text("mtu") == "auto" ? null : Number("mtu", 576, 65_535),
-            Bridge = Interface("bridge"),
+            HasVSwitchPeers = _values.OneOf("k-vswitch-peers", "on", "off") == "on",
+            HasFlannelPeers = _values.OneOf("flannel-peers", "on", "off") == "on",
+            Vni = new Vni((uint)_values.Number("vni", (int)Vni.Min, (int)Vni.Max)),
+            MtuBytes = raw.Text("mtu") == "auto" ? null : _values.Number("mtu", 576, 65_535),
+            Bridge = _values.Interface("bridge"),
             OvsDb = OvsDb(),
-            OvsRunDir = AbsolutePath("ovs-run-dir"),
-            DatapathType = OneOf("datapath-type", "system", "netdev"),
-            SysctlDir = AbsolutePath("sysctl-dir"),
-            CniSocket = SocketPath("cni-socket"),
-            AdminSocket = SocketPath("admin-socket"),
+            OvsRunDir = _values.AbsolutePath("ovs-run-dir"),
+            DatapathType = _values.OneOf("datapath-type", "system", "netdev"),
+            SysctlDir = _values.AbsolutePath("sysctl-dir"),
+            CniSocket = _values.SocketPath("cni-socket"),
+            AdminSocket = _values.SocketPath("admin-socket"),
             Installation = Installation(),
-            MetricsAddress = ListenAddress("metrics-address"),
-            HealthAddress = ListenAddress("health-address"),
+            MetricsAddress = _values.ListenAddress("metrics-address"),
+            HealthAddress = _values.ListenAddress("health-address"),
             ServiceHealthAddress = raw.Text("service-health-address") is null
-                ? AllAddresses(NodeOptions.ServiceHealthPort) : ListenAddress("service-health-address"),
+                ? OptionValues.AllAddresses(NodeOptions.ServiceHealthPort) : _values.ListenAddress("service-health-address"),
             UsesRemoting = raw.Text("remoting-address") != "off",
-            RemotingAddress = raw.Text("remoting-address") is null ? null : EndPoint("remoting-address"),
-            ClusterSeats = Number("cluster-seats", 1, 1000),
-            JournalRetention = JournalRetention(),
-            LeaseDuration = Duration("lease-duration", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10)),
-            RemovalAfter = raw.Text("removal-after") == "off" ? null : Duration("removal-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
-            FinalizeAfter = raw.Text("finalize-after") == "off" ? null : Duration("finalize-after", TimeSpan.Zero, TimeSpan.FromDays(30)),
-            Quarantine = Duration("quarantine", TimeSpan.Zero, TimeSpan.FromDays(1)),
-            IgnoresExcludeLabel = OneOf("ignore-exclude-lb", "on", "off") == "on",
-            UsesBfd = OneOf("bfd", "on", "off") == "on",
+            RemotingAddress = raw.Text("remoting-address") is null ? null : _values.EndPoint("remoting-address"),
+            ClusterSeats = _values.Number("cluster-seats", 1, 1000),
+            JournalRetention = _values.RetentionOf("journal"),
+            FlowRecords = FlowRecordOptions.Read(raw, errors),
+            LeaseDuration = _values.Duration("lease-duration", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10)),
+            RemovalAfter = raw.Text("removal-after") == "off" ? null : _values.Duration("removal-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
+            FinalizeAfter = raw.Text("finalize-after") == "off" ? null : _values.Duration("finalize-after", TimeSpan.Zero, TimeSpan.FromDays(30)),
+            Quarantine = _values.Duration("quarantine", TimeSpan.Zero, TimeSpan.FromDays(1)),
+            IgnoresExcludeLabel = _values.OneOf("ignore-exclude-lb", "on", "off") == "on",
+            UsesBfd = _values.OneOf("bfd", "on", "off") == "on",
             SFlowTargets = SFlowTargets(),
-            RepairsDrift = OneOf("drift", "repair", "report") == "repair",
-            AuditInterval = Duration("audit-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
+            RepairsDrift = _values.OneOf("drift", "repair", "report") == "repair",
+            AuditInterval = _values.Duration("audit-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             LogLevel = Level(),
         };
         CheckTogether(options);
@@ -170,11 +171,11 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
 
     private BridgeResources? Bridges()
     {
-        var isOn = OneOf("bridge-marker", "on", "off") == "on";
+        var isOn = _values.OneOf("bridge-marker", "on", "off") == "on";
         var prefix = raw.Text("bridge-marker-prefix")!;
         if (BridgeResources.PrefixFault(prefix) is { } fault)
             errors.Add($"{raw.Source("bridge-marker-prefix")}: '{prefix}' {fault}");
-        var capacity = Number("bridge-marker-capacity", 1, 1_000_000);
+        var capacity = _values.Number("bridge-marker-capacity", 1, 1_000_000);
         return isOn ? new BridgeResources(prefix, capacity) : null;
     }
 
@@ -196,14 +197,14 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         var from = raw.Text("install-cni-from") ?? Path.Combine(AppContext.BaseDirectory, "fabric-cni");
         if (!from.StartsWith('/'))
             errors.Add($"{raw.Source("install-cni-from")}: '{from}' must be an absolute path");
-        var names = OneOf("install-compatibility-names", "on", "off") == "on";
+        var names = _values.OneOf("install-compatibility-names", "on", "off") == "on";
         return bin is null && conf is null ? null : new CniInstallation(from, bin, conf, name, names)
         {
             OthersDir = bin is null ? null : Path.Combine(raw.Text("state-dir")!, "runtime", "plugins"),
         };
     }
 
-    private string? Directory(string name) => raw.Text(name) is { Length: > 0 } ? AbsolutePath(name) : null;
+    private string? Directory(string name) => raw.Text(name) is { Length: > 0 } ? _values.AbsolutePath(name) : null;
 
     private NodeName NodeName(string hostName)
     {
@@ -231,45 +232,16 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         return text;
     }
 
-    private ImmutableArray<Cidr> Cidrs(string name, bool required)
-    {
-        var parts = (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        if (required && parts.Length == 0)
-            errors.Add($"{raw.Source(name)}: at least one CIDR is needed, for example 10.244.0.0/16");
-        var cidrs = ImmutableArray.CreateBuilder<Cidr>();
-        foreach (var part in parts)
-        {
-            if (Cidr.TryParse(part, CultureInfo.InvariantCulture, out var cidr))
-                cidrs.Add(cidr);
-            else
-                errors.Add($"{raw.Source(name)}: '{part}' is not a CIDR; write ADDRESS/PREFIX with the host bits zero, like 10.244.0.0/16");
-        }
-        return cidrs.ToImmutable();
-    }
-
-    private ImmutableArray<IpAddress> Addresses(string name)
-    {
-        var addresses = ImmutableArray.CreateBuilder<IpAddress>();
-        foreach (var part in (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (IpAddress.TryParse(part, CultureInfo.InvariantCulture, out var address))
-                addresses.Add(address);
-            else
-                errors.Add($"{raw.Source(name)}: '{part}' is not an IP address");
-        }
-        return addresses.ToImmutable();
-    }
-
     private int PrefixLength(string name, int least, int most, Cidr cluster)
     {
-        var length = Number(name, least, most);
+        var length = _values.Number(name, least, most);
         // A default Cidr stands for "no cluster CIDR of that family": then the length is never used.
         if (cluster != default && length <= cluster.PrefixLength)
             errors.Add($"{raw.Source(name)}: /{length} blocks do not fit into --cluster-cidr {cluster}");
         return length;
     }
 
-    private OverlayKind Overlay() => OneOf("overlay", "vxlan", "geneve", "gre") switch
+    private OverlayKind Overlay() => _values.OneOf("overlay", "vxlan", "geneve", "gre") switch
     {
         "geneve" => OverlayKind.Geneve,
         "gre" => OverlayKind.Gre,
@@ -284,51 +256,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 errors.Add($"{raw.Source("overlay-port")}: GRE has no port");
             return 0;
         }
-        return raw.Text("overlay-port") is null ? overlay == OverlayKind.Geneve ? 6081 : 4789 : Number("overlay-port", 1, 65_535);
-    }
-
-    private int Number(string name, int least, int most)
-    {
-        var text = raw.Text(name)!;
-        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most)
-            return number;
-        errors.Add($"{raw.Source(name)}: '{text}' is not a number from {least} to {most}");
-        return least;
-    }
-
-    private string OneOf(string name, params string[] choices)
-    {
-        var text = raw.Text(name)!;
-        if (choices.Contains(text, StringComparer.Ordinal))
-            return text;
-        errors.Add($"{raw.Source(name)}: '{text}' is not one of {string.Join(", ", choices)}");
-        return choices[0];
-    }
-
-    private InterfaceName Interface(string name)
-    {
-        var text = raw.Text(name)!;
-        if (InterfaceName.Fault(text) is not { } fault)
-            return new InterfaceName(text);
-        errors.Add($"{raw.Source(name)}: {fault}");
-        return new InterfaceName("invalid");
-    }
-
-    private string AbsolutePath(string name)
-    {
-        var text = raw.Text(name)!;
-        if (!text.StartsWith('/'))
-            errors.Add($"{raw.Source(name)}: '{text}' must be an absolute path");
-        return text;
-    }
-
-    /// <summary>A unix socket's path holds at most 107 bytes (unix(7), sun_path).</summary>
-    private string SocketPath(string name)
-    {
-        var text = AbsolutePath(name);
-        if (text.Length > 107)
-            errors.Add($"{raw.Source(name)}: the path of a unix socket has at most 107 bytes, this one {text.Length}");
-        return text;
+        return raw.Text("overlay-port") is null ? overlay == OverlayKind.Geneve ? 6081 : 4789 : _values.Number("overlay-port", 1, 65_535);
     }
 
     private string OvsDb()
@@ -338,51 +266,6 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         if (!text.StartsWith("unix:/", StringComparison.Ordinal))
             errors.Add($"{raw.Source("ovs-db")}: '{text}' must be unix: and an absolute path");
         return text;
-    }
-
-    /// <summary>Kestrel also accepts IPv4 on IPv6's wildcard address. A kernel without IPv6 can't open that.</summary>
-    private static IPEndPoint AllAddresses(int port) => new(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port);
-
-    /// <summary>As in Kubernetes' own components, <c>:PORT</c> means all addresses of both families.</summary>
-    private IPEndPoint? ListenAddress(string name) =>
-        raw.Text(name) is [':', .. var digits] && ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
-            ? AllAddresses(port) : EndPoint(name);
-
-    private IPEndPoint? EndPoint(string name)
-    {
-        var text = raw.Text(name)!;
-        if (text == "off")
-            return null;
-        if (text.Contains(':') && IPEndPoint.TryParse(text, out var endPoint) && endPoint.Port > 0)
-            return endPoint;
-        errors.Add($"{raw.Source(name)}: '{text}' is not ADDRESS:PORT or off");
-        return null;
-    }
-
-    private Retention JournalRetention()
-    {
-        var (age, size) = (raw.Text("journal-retention")!, raw.Text("journal-size")!);
-        if (!Retention.TryParseAge(age, out var oldest) || oldest < TimeSpan.FromMinutes(1))
-            errors.Add($"{raw.Source("journal-retention")}: '{age}' must be {Retention.AgeRule}, and at least a minute");
-        if (!Retention.TryParseSize(size, out var largest) || largest < 1 << 20)
-            errors.Add($"{raw.Source("journal-size")}: '{size}' must be {Retention.SizeRule}, and at least 1MiB");
-        return new Retention(oldest, largest);
-    }
-
-    private TimeSpan Duration(string name, TimeSpan least, TimeSpan most)
-    {
-        var text = raw.Text(name)!;
-        var unit = text.EndsWith("ms", StringComparison.Ordinal) ? "ms" : text.Length > 0 ? text[^1..] : "";
-        var seconds = unit switch { "ms" => 0.001, "s" => 1, "m" => 60, "h" => 3600, _ => 0.0 };
-        if (seconds > 0
-            && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
-        {
-            // Compare as numbers: a TimeSpan can't hold more than some ten million days.
-            if (number * seconds >= least.TotalSeconds && number * seconds <= most.TotalSeconds)
-                return TimeSpan.FromSeconds(number * seconds);
-        }
-        errors.Add($"{raw.Source(name)}: '{text}' is not a time from {least.TotalSeconds:0}s to {most.TotalSeconds:0}s, like 500ms, 10s or 5m");
-        return least;
     }
 
     private LogLevel Level()

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Fabric.Datapath;
-using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Base;
+using Fabric.Node.Connections;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 
@@ -30,12 +30,13 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
 
     private readonly Dictionary<Kind, Seen> _seen = [];
     private (PolicyState State, PolicyJudge Judge)? _judge;
+    private AddressMap? _addresses;
     private CancellationToken _running;
     private int _unnamed;
     private int _waiting;
 
     /// <summary>Asks a node which of its pods has an address in a network, where null is the default one. The answer null: none.</summary>
-    public Func<NodeName, NetworkName?, IpAddress, CancellationToken, Task<PodRef?>>? PodAt { get; init; }
+    public Func<NodeName, NetworkName?, IpAddress, CancellationToken, Task<string?>>? PodAt { get; init; }
 
     public bool BeginsAtOnce => true;
 
@@ -51,13 +52,15 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     private void Look(PacketIn packet)
     {
         Interlocked.Decrement(ref _waiting);
-        if (KindOf(packet) is not { } kind)
+        // For flow records, the agent also gets the packets that are not to be logged.
+        if (!now().Policies.LogsDrops || DroppedPacket.Of(packet) is not { } dropped)
             return;
+        var kind = new Kind(dropped.Direction, dropped.Vni, dropped.Connection);
         if (_seen.TryGetValue(kind, out var seen))
             seen.More++;
         else if (_seen.Count == MostKinds)
             _unnamed++;
-        else if (Judge(kind) is { IsAllowed: false } ruling)
+        else if (Judge(kind) is { IsAllowed: false } ruling && (ruling.Rule?.LogsDrops ?? ruling.Pod.LogsDrops))
         {
             _seen[kind] = new Seen(ruling.Reason, time.GetTimestamp());
             _ = WriteAsync(kind, ruling.Reason, "", _running);
@@ -95,28 +98,6 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         log.Dropped(kind.Connection.Service, source, destination, Names.Of(kind.Direction), reason, more);
     }
 
-    /// <summary>The connection that a dropped packet belongs to; null if no flow of policies has dropped it.</summary>
-    private static Kind? KindOf(PacketIn packet)
-    {
-        PolicyDirection? direction = (PipelineTable)packet.Table switch
-        {
-            PipelineTable.EgressAdmin or PipelineTable.EgressDefault => PolicyDirection.Egress,
-            PipelineTable.IngressAdmin or PipelineTable.IngressDefault => PolicyDirection.Ingress,
-            _ => null,
-        };
-        var (source, destination) = packet.Metadata.Find(OxmField.CtIpv6Dst) is null
-            ? (IpAddress.V4((uint)Value(OxmField.CtNwSrc)), IpAddress.V4((uint)Value(OxmField.CtNwDst)))
-            : (IpAddress.V6(Value(OxmField.CtIpv6Src)), IpAddress.V6(Value(OxmField.CtIpv6Dst)));
-        var protocol = (byte)Value(OxmField.CtNwProto);
-        // Of ICMP, the tracker has type and code there.
-        var port = protocol is PolicyPort.Tcp or PolicyPort.Udp or PolicyPort.Sctp ? (ushort)Value(OxmField.CtTpDst) : (ushort)0;
-        return direction is { } known
-            ? new Kind(known, (uint)Value(RegisterLayout.Network.Field), new PolicyConnection(source, destination, protocol, port))
-            : null;
-
-        UInt128 Value(OxmField field) => packet.Metadata.Find(field)?.Value ?? 0;
-    }
-
     /// <summary>Why it was dropped; null if nothing is known of the pod, or not any more.</summary>
     private PolicyRuling? Judge(Kind kind)
     {
@@ -136,17 +117,14 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         if (PodHere(address, vni) is { } pod)
             return $"pod {pod}";
         var (state, network) = (now(), NetworkOf(vni));
-        if (network is null && OwnAddresses.Of(state.Bridge.Configured).Contains(address))
-            return $"node {state.Agent?.Node}";
-        var tunnels = network is null ? state.Tunnels.Values : state.NetworkTunnels.Values.Where(t => t.Network == network);
-        if (tunnels.FirstOrDefault(t => OwnOf(t).Contains(address) || t.PodCidrs.Any(c => c.Contains(address))) is not { } tunnel)
+        _addresses = AddressMap.Of(state, _addresses);
+        if (_addresses.Find(network, address) is not { Node: { } node } end)
             return $"{address}";
-        if (network is null && IsNode(address, tunnel.PodCidrs, OwnOf(tunnel)))
-            return $"node {tunnel.Peer}";
-        return await AskAsync(tunnel.Peer, network, address, cancellationToken) is { } other ? $"pod {other}" : $"{address} on node {tunnel.Peer}";
+        return end.Kind == TrafficEndKind.Node ? $"{end}"
+            : node != state.Agent?.Node && await AskAsync(node, network, address, cancellationToken) is { } other ? $"pod {other}" : $"{address} on node {node}";
     }
 
-    private async Task<PodRef?> AskAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
+    private async Task<string?> AskAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
     {
         if (PodAt is null)
             return null;
@@ -162,11 +140,6 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
             return null;
         }
     }
-
-    private static IEnumerable<IpAddress> OwnOf(TunnelEvent.TunnelOpened peer) => peer.Vteps.AddRange(peer.Addresses ?? []);
-
-    private static bool IsNode(IpAddress address, IEnumerable<Cidr> podCidrs, IEnumerable<IpAddress> own) =>
-        own.Contains(address) || podCidrs.Any(c => address == GatewayEndpoint.GatewayOf(c) || address == GatewayEndpoint.IdentityOf(c));
 
     private PodRef? PodHere(IpAddress address, uint vni)
     {

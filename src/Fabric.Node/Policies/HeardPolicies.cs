@@ -29,6 +29,9 @@ internal sealed class HeardPolicies(Func<PeerSelector, ImmutableSortedSet<Policy
     /// <inheritdoc cref="NodePolicies.Awaited"/>
     public ImmutableArray<PeerSelector> Awaited => _first.Awaited;
 
+    /// <inheritdoc cref="NodePolicies.Audited"/>
+    public AuditedPolicies Audited() => _second.Audited();
+
     /// <summary>Takes a change, which comes after all others.</summary>
     /// <param name="because">The object that it is of, as a sentence; null: it only completes the one before.</param>
     /// <param name="at">When it was heard of.</param>

@@ -3,9 +3,11 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
+using Fabric.Node.Connections;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
@@ -55,9 +57,14 @@ internal static class PoliciesFeature
     public static IServiceCollection AddDropLog(this IServiceCollection services) => services
         .AddPart(s =>
         {
+            var names = s.GetRequiredService<RemotePodNames>();
             var drops = new DropLog(s.GetRequiredService<Func<Entities.NodeState>>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
             {
-                PodAt = s.GetService<AgentRemoting>() is { } remoting ? new RemotePods(remoting, s.GetRequiredService<NodeFold>()).AtAsync : null,
+                PodAt = async (node, network, address, cancellationToken) =>
+                {
+                    await names.FetchAsync([(network, new TrafficEnd(address, TrafficEndKind.Pod, node))], cancellationToken);
+                    return names.Find(network, address)?.ToString();
+                },
             };
             s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Take;
             return drops;

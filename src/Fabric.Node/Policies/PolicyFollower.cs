@@ -114,6 +114,8 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
     /// <summary>Tells other agents of the peers.</summary>
     internal SharedPeers Peers => _peers;
 
+    public AuditedPolicies Audited() => _policies.Audited();
+
     public PolicyFacts Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
     /// <summary>This node's pods whose labels are known.</summary>
@@ -307,7 +309,7 @@ public sealed class PolicyFollower : IAgentPart, IFactSource
         if (labels is null)
             Hear($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
         else
-            Hear($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(note!.LogsDrops)));
+            Hear($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(note!.LogsDrops), note.IsAudited));
     }
 
     private void Heard(string attachment, NetworkName? network) =>

@@ -51,9 +51,11 @@ internal sealed class PolicyObjects
             };
     }
 
-    /// <summary>All policies that are known.</summary>
+    /// <summary>All policies that are known. Those of a namespace in audit mode are marked as audited.</summary>
     public IEnumerable<PolicyDefinition> Definitions =>
-        _policies.Objects.Values.Concat(_clusterPolicies.Objects.Values).Concat(_multiPolicies.Objects.Values).Select(n => n.Definition);
+        _policies.Objects.Values.Concat(_clusterPolicies.Objects.Values).Concat(_multiPolicies.Objects.Values).Select(n => n.Definition)
+            .Select(p => p.Ref.Namespace is { } ns && _namespaces.Objects.GetValueOrDefault(new ObjectKey(null, ns)) is { IsAudited: true }
+                ? p with { IsAudited = true } : p);
 
     /// <summary>The labels of all namespaces that are known.</summary>
     public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces =>
@@ -98,11 +100,12 @@ internal sealed record PolicyNote(PolicyDefinition Definition, string Uid, long 
 
 /// <summary>What policies need of a namespace.</summary>
 /// <param name="Problem">What is wrong with its annotation; null: nothing.</param>
-internal sealed record NamespaceNote(ImmutableSortedDictionary<string, string> Labels, bool LogsDrops, PolicyProblem? Problem)
+internal sealed record NamespaceNote(ImmutableSortedDictionary<string, string> Labels, bool LogsDrops, bool IsAudited, PolicyProblem? Problem)
 {
     public static NamespaceNote Of(NamespaceObject o)
     {
         var (logsDrops, problem) = PolicyReader.LogsDrops(o.Metadata);
-        return new NamespaceNote(o.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, logsDrops, problem);
+        var (isAudited, auditProblem) = PolicyReader.IsAudited(o.Metadata);
+        return new NamespaceNote(o.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, logsDrops, isAudited, auditProblem ?? problem);
     }
 }

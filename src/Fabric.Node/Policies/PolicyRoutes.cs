@@ -45,9 +45,9 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
     private async Task<PoliciesAnswer> PresentAsync(CancellationToken cancellationToken)
     {
         var facts = await reader.ReadAsync(cancellationToken);
-        var (known, counts) = await reader.OnLoopAsync(async () =>
-            (Follower?.Read(), Statistics is null ? null : await Statistics.CountAsync(facts.State, onlyDrops: false, cancellationToken)), cancellationToken);
-        return PolicyAnswers.Policies(facts.Now, counts, known?.Faults ?? [], known?.Conditions ?? []);
+        var (known, audited, counts) = await reader.OnLoopAsync(async () => (Follower?.Read(), Follower?.Audited().Policies ?? [],
+            Statistics is null ? null : await Statistics.CountAsync(facts.State, onlyDrops: false, cancellationToken)), cancellationToken);
+        return PolicyAnswers.Policies(facts.Now, counts, known?.Faults ?? [], known?.Conditions ?? []) with { Audited = audited };
     }
 
     private async Task PeersAsync(AdminRequest request)

@@ -37,8 +37,8 @@ internal sealed class PolicyTrials(
     {
         var known = await followed() ?? throw new PolicyTrialException("the cluster's policies have not been read yet; fabric status says why");
         var gone = deleted.Select(name => Find(known.Policies, name, ns)).ToHashSet();
-        // As with kubectl apply, the last one of a name holds.
-        var @new = changed.GroupBy(p => p.Ref).ToDictionary(p => p.Key, p => p.Last());
+        // As with kubectl apply, the last one of a name holds. In audit mode it would cut nothing, so it is tested as enforced.
+        var @new = changed.GroupBy(p => p.Ref).ToDictionary(p => p.Key, p => p.Last() with { IsAudited = false });
         var old = known.Policies.Where(p => gone.Contains(p.Ref) || @new.ContainsKey(p.Ref)).ToArray();
         ImmutableArray<PodScope> scopes = [.. old.Concat(@new.Values).Select(p => p.Subject).OfType<PodScope>().Distinct()];
         var seen = await connections(scopes, cancellationToken);

@@ -21,6 +21,7 @@ public sealed class DropLogTests
         .With(new PoliciesChanged("a", [], [], [], [], [new PodPolicies("default", "db", null, false, true, true, [])
         {
             IngressPolicies = [new PolicyRef("NetworkPolicy", "default", "db")], EgressPolicies = [new PolicyRef("NetworkPolicy", "default", "db")],
+            LogsDrops = true,
         }], [])) with
     {
         Tunnels = NodeState.Initial.Tunnels.Add(Peer, new TunnelEvent.TunnelOpened(Peer, "u", [IpAddress.Parse("172.30.0.2")], [Cidr.Parse("10.244.2.0/24")])),
@@ -39,6 +40,14 @@ public sealed class DropLogTests
         await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.Equal(lines[0], Assert.Single(lines.Skip(2)));
     });
+
+    [Fact]
+    public void A_copy_that_is_only_for_flow_records_is_not_logged() => Run(async (drops, lines, time) =>
+    {
+        drops.Take(Dropped("10.244.1.20", "10.244.1.11", 80));
+        await Task.Delay(TimeSpan.FromMinutes(5), time);
+        Assert.Empty(lines);
+    }, State.With(new PoliciesChanged("b", [], [], [], [], [new PodPolicies("default", "web", null, false, true, true, [])], [])));
 
     [Fact]
     public void Other_ends_have_their_names_as_far_as_somebody_knows_them() => Run(async (drops, lines, time) =>
@@ -67,7 +76,7 @@ public sealed class DropLogTests
     {
         var service = PolicyPeer.Parse("10.96.0.1/32 tcp/443");
         var rule = new PolicyRule(1, new PolicyRef("ClusterNetworkPolicy", null, "no-api"), "egress[0]", PolicyDirection.Egress, PolicyTier.Admin, 0,
-            PolicyAction.Deny, null, ["api"], null);
+            PolicyAction.Deny, null, ["api"], null) { LogsDrops = true };
         var state = State.With(new PoliciesChanged("b", [rule], [],
             [
                 new PeerSetChanged("api", [PolicyPeer.Parse("172.18.0.2/32")], []), new PeerSetChanged(ServiceSets.Outside, [service], []),
@@ -119,13 +128,13 @@ public sealed class DropLogTests
         end.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
 
-        async Task<PodRef?> FindAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
+        async Task<string?> FindAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
         {
             Assert.Equal((Peer, null), (node, network));
             switch (address.ToString())
             {
                 case "10.244.2.7":
-                    return new PodRef("shop", "cart", "uid");
+                    return "shop/cart";
                 case "10.244.2.8":
                     throw new IOException("its agent does not answer");
                 default:

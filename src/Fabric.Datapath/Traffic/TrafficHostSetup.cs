@@ -1,0 +1,29 @@
+using Fabric.Datapath.Drivers;
+using Fabric.Linux;
+using Fabric.Linux.Nftables;
+
+namespace Fabric.Datapath.Traffic;
+
+/// <summary>Lets the kernel's conntrack count the packets and bytes of new connections, for flow records.</summary>
+public sealed record TrafficHostSetup(bool IsOn) : IHostSetup
+{
+    private const string Accounting = "net/netfilter/nf_conntrack_acct";
+
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec;
+
+    public void Apply(HostNetwork host, IHostSetup? before)
+    {
+        if (!IsOn)
+            return;
+        try
+        {
+            host.Settings.Set(Accounting, "1", host.Changes);
+        }
+        catch (SystemCallException e)
+        {
+            // Pods work without it. Report it once.
+            if (before is null)
+                host.Changes.Add($"flow records have no packets and bytes: {e.Message}");
+        }
+    }
+}

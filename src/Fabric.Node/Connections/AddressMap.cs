@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Node.Connections;
+
+/// <summary>Tells from a node's state whether an address is a node's or a pod's, and on which node. Immutable.</summary>
+internal sealed class AddressMap
+{
+    private readonly NodeState _state;
+    private readonly Dictionary<IpAddress, NodeName> _nodes = [];
+    private readonly Dictionary<(NetworkName? Network, Cidr Block), NodeName> _blocks = [];
+    private readonly ImmutableArray<int> _prefixLengths;
+
+    private AddressMap(NodeState state)
+    {
+        _state = state;
+        foreach (var tunnel in state.Tunnels.Values.Concat(state.NetworkTunnels.Values))
+            Add(tunnel.Peer, tunnel.Network, tunnel.PodCidrs, tunnel.Vteps.AddRange(tunnel.Addresses ?? []));
+        if (state is { Agent: { Node: var own }, Bridge.Configured: { } bridge })
+        {
+            Add(own, null, bridge.PodCidrs, OwnAddresses.Of(bridge));
+            foreach (var network in state.Networks.Values)
+                Add(own, network.Network, network.Blocks, []);
+        }
+        _prefixLengths = [.. _blocks.Keys.Select(key => key.Block.PrefixLength).Distinct().OrderDescending()];
+    }
+
+    /// <param name="earlier">Is returned if it still holds.</param>
+    public static AddressMap Of(NodeState state, AddressMap? earlier) => earlier?._state is { } old
+        && ReferenceEquals(old.Tunnels, state.Tunnels) && ReferenceEquals(old.NetworkTunnels, state.NetworkTunnels)
+        && ReferenceEquals(old.Networks, state.Networks) && ReferenceEquals(old.Bridge.Configured, state.Bridge.Configured) ? earlier : new AddressMap(state);
+
+    /// <param name="network">Null for the default network.</param>
+    /// <returns>A pod has no name here.</returns>
+    public TrafficEnd Find(NetworkName? network, IpAddress address)
+    {
+        if (network is null && _nodes.TryGetValue(address, out var node))
+            return new TrafficEnd(address, TrafficEndKind.Node, node);
+        foreach (var length in _prefixLengths)
+        {
+            if (length <= address.Width && _blocks.TryGetValue((network, new Cidr(address, length)), out node))
+                return new TrafficEnd(address, TrafficEndKind.Pod, node);
+        }
+        return new TrafficEnd(address, TrafficEndKind.External);
+    }
+
+    private void Add(NodeName node, NetworkName? network, ImmutableArray<Cidr> blocks, IEnumerable<IpAddress> addresses)
+    {
+        foreach (var block in blocks)
+            _blocks[(network, block)] = node;
+        if (network is not null)
+            return;
+        foreach (var address in addresses.Concat(GatewayShape.Addresses([.. blocks.Where(b => b.Size > 2)]).Select(a => a.Value)))
+            _nodes[address] = node;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Kubernetes;
+
+namespace Fabric.Node.Connections;
+
+/// <summary>This node's pods by address, including those that were deleted in the last minutes. Lives on the event loop.</summary>
+/// <param name="known">Has the pods' labels; null without Kubernetes.</param>
+internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
+{
+    /// <summary>Longer than the last event of a deleted pod's connections takes to be named, also by another node.</summary>
+    private static readonly TimeSpan s_kept = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan s_refresh = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
+    private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
+    private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
+    private long _refreshed;
+
+    /// <summary>Call it for each change of the state, so that no short-lived pod is missed.</summary>
+    public void Follow(NodeState state)
+    {
+        if (ReferenceEquals(state.Ports, _ports))
+            return;
+        _ports = state.Ports;
+        // Once a second is enough for pods that stay. An ADD must not pay for all pods of the node at each of its events.
+        if (_ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshed) >= s_refresh)
+            Refresh();
+    }
+
+    /// <returns>A snapshot for any thread. The key's network is null for the default one.</returns>
+    public ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Read()
+    {
+        Refresh();
+        return _pods;
+    }
+
+    private void Refresh()
+    {
+        _refreshed = time.GetTimestamp();
+        // A port that is being removed may have had the address before, so the wanted ones come last.
+        foreach (var port in _ports.Values.Where(p => p.Request is { Pod: not null, UserBridge: null }).OrderBy(p => p.IsWanted))
+        {
+            foreach (var address in port.Addresses)
+                Put((port.Request!.Virtual?.Network, address.Address), port.Request.Pod!);
+        }
+        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshed) > s_kept).ToList())
+        {
+            _entries.Remove(key);
+            _pods = _pods.Remove(key);
+        }
+    }
+
+    private void Put((NetworkName?, IpAddress Address) key, PodRef pod)
+    {
+        var labels = known?.Find(pod.Namespace, pod.Name) is { } note && note.IsFor(pod) ? note.Seen?.Labels : null;
+        // The API may have deleted the pod before its port is gone. It keeps its labels.
+        if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
+        {
+            _entries[key] = old with { Seen = _refreshed };
+            return;
+        }
+        _entries[key] = new Entry(pod, labels, _refreshed);
+        _pods = _pods.SetItem(key, new TrafficEnd(key.Address, TrafficEndKind.Pod, node)
+        {
+            Namespace = pod.Namespace,
+            Pod = pod.Name,
+            Workload = labels is null ? pod.Name : Workloads.NameOf(pod.Name, labels),
+            Labels = labels is null ? null : Workloads.SelectorOf(labels),
+        });
+    }
+
+    private readonly record struct Entry(PodRef Pod, ImmutableSortedDictionary<string, string>? Labels, long Seen);
+}

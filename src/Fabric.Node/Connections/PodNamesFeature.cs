@@ -1,0 +1,64 @@
+using Fabric.Actors;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Kubernetes;
+using Fabric.Node.Options;
+using Fabric.Node.Remoting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Node.Connections;
+
+internal static class PodNamesFeature
+{
+    /// <summary>The names of the pods behind addresses, on this node and on others.</summary>
+    public static IServiceCollection AddPodNames(this IServiceCollection services) => services
+        .AddSingleton(s => new PodDirectory(
+            s.GetRequiredService<NodeOptions>().NodeName, s.GetService<KubernetesLink>()?.Pods, s.GetRequiredService<TimeProvider>()))
+        .AddPart<PodNameServer>().AddSingleton<IAdminRoutes>(s => s.GetRequiredService<PodNameServer>())
+        .AddSingleton(s => new RemotePodNames(
+            s.GetService<AgentRemoting>() is { } remoting ? Through(remoting, s.GetRequiredService<NodeFold>()) : null, s.GetRequiredService<TimeProvider>()));
+
+    private static AskNode Through(AgentRemoting remoting, NodeFold fold) => async (node, path, cancellationToken) =>
+    {
+        var underlay = fold.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
+        using var answer = new MemoryStream();
+        var status = 0;
+        await Task.Run(() => remoting.AskAsync(node, underlay, path, s => status = s, answer, cancellationToken), CancellationToken.None);
+        return status == 200 ? answer.ToArray() : throw new IOException($"node {node} answers with status {status}");
+    };
+}
+
+/// <summary>Keeps the <see cref="PodDirectory"/> current, and answers other agents from it.</summary>
+internal sealed class PodNameServer(PodDirectory directory, NodeFold fold, EventLoop loop) : IAgentPart, IAdminRoutes
+{
+    public bool BeginsAtOnce => true;
+
+    public IEnumerable<AdminRoute> Routes => [new(PodNamesAnswer.Path, AnswerAsync, "address")];
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        Follow();
+        fold.Changed += Follow;
+        try
+        {
+            await Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+        finally
+        {
+            fold.Changed -= Follow;
+        }
+
+        void Follow() => directory.Follow(fold.State);
+    }
+
+    private async Task AnswerAsync(AdminRequest request)
+    {
+        var wanted = request.Query["address"].Select(text => IpAddress.TryParse(text, null, out var address) ? address
+            : throw new AdminException(400, "address must be an IP address", "address", text)).ToHashSet();
+        var pods = await loop.RunAsync(() => Task.FromResult(directory.Read()));
+        await request.WriteAsync(new PodNamesAnswer([.. pods.Where(p => wanted.Contains(p.Key.Address)).Select(p => new PodName(p.Key.Network, p.Value))]),
+            TrafficJson.Default.PodNamesAnswer);
+    }
+}

@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Node.Options;
+
+/// <summary>Reads an option as a value of a common type. An invalid one adds a sentence to the errors, and gives a placeholder.</summary>
+internal sealed class OptionValues(RawOptions raw, ICollection<string> errors)
+{
+    public ImmutableArray<Cidr> Cidrs(string name, bool required)
+    {
+        var parts = (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (required && parts.Length == 0)
+            errors.Add($"{raw.Source(name)}: at least one CIDR is needed, for example 10.244.0.0/16");
+        var cidrs = ImmutableArray.CreateBuilder<Cidr>();
+        foreach (var part in parts)
+        {
+            if (Cidr.TryParse(part, CultureInfo.InvariantCulture, out var cidr))
+                cidrs.Add(cidr);
+            else
+                errors.Add($"{raw.Source(name)}: '{part}' is not a CIDR; write ADDRESS/PREFIX with the host bits zero, like 10.244.0.0/16");
+        }
+        return cidrs.ToImmutable();
+    }
+
+    public ImmutableArray<IpAddress> Addresses(string name)
+    {
+        var addresses = ImmutableArray.CreateBuilder<IpAddress>();
+        foreach (var part in (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (IpAddress.TryParse(part, CultureInfo.InvariantCulture, out var address))
+                addresses.Add(address);
+            else
+                errors.Add($"{raw.Source(name)}: '{part}' is not an IP address");
+        }
+        return addresses.ToImmutable();
+    }
+
+    public int Number(string name, int least, int most)
+    {
+        var text = raw.Text(name)!;
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most)
+            return number;
+        errors.Add($"{raw.Source(name)}: '{text}' is not a number from {least} to {most}");
+        return least;
+    }
+
+    public string OneOf(string name, params string[] choices)
+    {
+        var text = raw.Text(name)!;
+        if (choices.Contains(text, StringComparer.Ordinal))
+            return text;
+        errors.Add($"{raw.Source(name)}: '{text}' is not one of {string.Join(", ", choices)}");
+        return choices[0];
+    }
+
+    public InterfaceName Interface(string name)
+    {
+        var text = raw.Text(name)!;
+        if (InterfaceName.Fault(text) is not { } fault)
+            return new InterfaceName(text);
+        errors.Add($"{raw.Source(name)}: {fault}");
+        return new InterfaceName("invalid");
+    }
+
+    public string AbsolutePath(string name)
+    {
+        var text = raw.Text(name)!;
+        if (!text.StartsWith('/'))
+            errors.Add($"{raw.Source(name)}: '{text}' must be an absolute path");
+        return text;
+    }
+
+    /// <summary>A unix socket's path holds at most 107 bytes (unix(7), sun_path).</summary>
+    public string SocketPath(string name)
+    {
+        var text = AbsolutePath(name);
+        if (text.Length > 107)
+            errors.Add($"{raw.Source(name)}: the path of a unix socket has at most 107 bytes, this one {text.Length}");
+        return text;
+    }
+
+    /// <summary>Kestrel also accepts IPv4 on IPv6's wildcard address. A kernel without IPv6 can't open that.</summary>
+    public static IPEndPoint AllAddresses(int port) => new(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port);
+
+    /// <summary>As in Kubernetes' own components, <c>:PORT</c> means all addresses of both families.</summary>
+    public IPEndPoint? ListenAddress(string name) =>
+        raw.Text(name) is [':', .. var digits] && ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
+            ? AllAddresses(port) : EndPoint(name);
+
+    public IPEndPoint? EndPoint(string name)
+    {
+        var text = raw.Text(name)!;
+        if (text == "off")
+            return null;
+        if (text.Contains(':') && IPEndPoint.TryParse(text, out var endPoint) && endPoint.Port > 0)
+            return endPoint;
+        errors.Add($"{raw.Source(name)}: '{text}' is not ADDRESS:PORT or off");
+        return null;
+    }
+
+    public Retention RetentionOf(string name)
+    {
+        var (age, size) = (raw.Text($"{name}-retention")!, raw.Text($"{name}-size")!);
+        if (!Retention.TryParseAge(age, out var oldest) || oldest < TimeSpan.FromMinutes(1))
+            errors.Add($"{raw.Source($"{name}-retention")}: '{age}' must be {Retention.AgeRule}, and at least a minute");
+        if (!Retention.TryParseSize(size, out var largest) || largest < 1 << 20)
+            errors.Add($"{raw.Source($"{name}-size")}: '{size}' must be {Retention.SizeRule}, and at least 1MiB");
+        return new Retention(oldest, largest);
+    }
+
+    public TimeSpan Duration(string name, TimeSpan least, TimeSpan most)
+    {
+        var text = raw.Text(name)!;
+        var unit = text.EndsWith("ms", StringComparison.Ordinal) ? "ms" : text.Length > 0 ? text[^1..] : "";
+        var seconds = unit switch { "ms" => 0.001, "s" => 1, "m" => 60, "h" => 3600, _ => 0.0 };
+        if (seconds > 0
+            && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+        {
+            // Compare as numbers: a TimeSpan can't hold more than some ten million days.
+            if (number * seconds >= least.TotalSeconds && number * seconds <= most.TotalSeconds)
+                return TimeSpan.FromSeconds(number * seconds);
+        }
+        errors.Add($"{raw.Source(name)}: '{text}' is not a time from {least.TotalSeconds:0}s to {most.TotalSeconds:0}s, like 500ms, 10s or 5m");
+        return least;
+    }
+}

@@ -1,0 +1,77 @@
+using Fabric.Entities;
+using Fabric.Linux;
+using Fabric.Linux.Netlink;
+using Fabric.Ovs.Unixctl;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Reads the three sources of connections, each as often as its cost allows. One thread at a time, off the event loop.</summary>
+internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
+{
+    /// <summary>A listing may take at most this share of the time, and a query may raise that to the second one.</summary>
+    private const double Share = 0.02, ShareOfQueries = 0.1;
+
+    private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
+
+    private (long At, TimeSpan Took)? _kernelListed, _userspaceListed;
+
+    /// <summary>Why connections are not recorded; null if they are.</summary>
+    public string? Fault { get; private set; }
+
+    /// <param name="isQuery">Whether a query waits for the latest counts.</param>
+    /// <returns>The number of conntrack events.</returns>
+    public async Task<int> CollectAsync(NodeState state, bool isQuery, CancellationToken cancellationToken)
+    {
+        denied.Read();
+        var isUserspace = state.Bridge.Configured?.DatapathType is not (null or "system");
+        var events = 0;
+        try
+        {
+            events = ReadKernel(state, isQuery);
+            Fault = isUserspace ? Fault : null;
+        }
+        catch (Exception e) when (e is NetlinkException or SystemCallException)
+        {
+            // The userspace datapath needs the kernel's table only for the endpoints of kube-proxy's Services.
+            Fault = isUserspace ? Fault : $"the kernel's connections can't be read; load nf_conntrack_netlink: {e.Message}";
+        }
+        if (IsDue(_userspaceListed, s_withoutEvents, isQuery))
+        {
+            var began = time.GetTimestamp();
+            if (isUserspace)
+                await ListUserspaceAsync(state, cancellationToken);
+            _userspaceListed = (began, time.GetElapsedTime(began));
+        }
+        return events;
+    }
+
+    private int ReadKernel(NodeState state, bool isQuery)
+    {
+        var events = kernel.ReadEvents();
+        if (!IsDue(_kernelListed, kernel.HasEvents ? s_withEvents : s_withoutEvents, isQuery))
+            return events;
+        var (began, isBaseline) = (time.GetTimestamp(), _kernelListed is null && !state.Ports.IsEmpty);
+        _kernelListed = (began, TimeSpan.Zero);
+        kernel.List(isBaseline);
+        _kernelListed = (began, time.GetElapsedTime(began));
+        return events;
+    }
+
+    private async Task ListUserspaceAsync(NodeState state, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var isBaseline = _userspaceListed is null && !state.Ports.IsEmpty;
+            Fault = await userspace.ListAsync(state.Bridge.Configured!.DatapathType, isBaseline, cancellationToken) ? null
+                : $"the userspace datapath has more than {UserspaceConnections.MaxEntries} connections, too many to list; use the kernel datapath";
+        }
+        catch (UnixctlException e)
+        {
+            // An outage of Open vSwitch has a condition of its own.
+            Fault = e.IsTransient ? null : $"Open vSwitch does not list its connections: {e.Message}";
+        }
+    }
+
+    private bool IsDue((long At, TimeSpan Took)? last, TimeSpan interval, bool isQuery) => last is not var (at, took)
+        || time.GetElapsedTime(at) is var passed && (isQuery ? passed >= took / ShareOfQueries : passed >= interval && passed >= took / Share);
+}

@@ -1,0 +1,27 @@
+using Fabric.Messages;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Connections that differ only in their source ports, as the datapath reports them.</summary>
+/// <param name="Zone">Their conntrack zone; 0 is the host's.</param>
+/// <param name="Target">After any translation.</param>
+internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddress Source, IpAddress Target, ushort Port)
+{
+    /// <summary>The destination before DNAT; null if it was not translated.</summary>
+    public (IpAddress Address, ushort Port)? Asked { get; init; }
+
+    /// <summary>The source after the host's SNAT; null if it was not translated.</summary>
+    public IpAddress? TranslatedSource { get; init; }
+
+    /// <summary>The entry's <c>ct_mark</c>.</summary>
+    public uint Mark { get; init; }
+
+    /// <summary>The direction whose policies dropped the packets; null for a conntrack entry.</summary>
+    public PolicyDirection? DroppedAt { get; init; }
+
+    /// <summary>For dropped packets, the number of the Service frontend that translated them; otherwise 0.</summary>
+    public uint Frontend { get; init; }
+}
+
+/// <summary>The counts of a key within a time range.</summary>
+internal readonly record struct ConnectionSum(DateTimeOffset First, DateTimeOffset Last, TrafficCounts Counts);

@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using Fabric.Datapath.Pipeline;
+using Fabric.Messages;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Sums up what the datapath reports until it is named. Its size is limited whatever the traffic. One thread at a time.</summary>
+/// <param name="inside">The pod and Service CIDRs.</param>
+internal sealed class ConnectionSums(NodeName node, ImmutableArray<Cidr> inside, TimeProvider time)
+{
+    public const int MaxKeys = 16_384;
+
+    /// <summary>In each minute. Further ones are summed as one address, so that a flood from outside can't displace the cluster's own flows.</summary>
+    public const int MaxExternalAddresses = 1024;
+
+    private readonly HashSet<IpAddress> _external = [];
+    private readonly Dictionary<TrafficLossKind, TrafficLoss> _losses = [];
+    private Dictionary<ConnectionKey, ConnectionSum> _sums = [];
+    private long _minute;
+
+    /// <summary>The default network's zone. The addresses of virtual networks are never external.</summary>
+    public int DefaultZone { get; set; }
+
+    public bool IsEmpty => _sums.Count == 0;
+
+    public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
+    {
+        if (key.Zone == DefaultZone || key.Zone is 0 or ConntrackLayout.ServiceZone)
+            key = key with { Source = Admit(key.Source, at), Target = Admit(key.Target, at) };
+        if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
+        {
+            Lose(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
+            return;
+        }
+        ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_sums, key, out var isKnown);
+        sum = new ConnectionSum(isKnown ? sum.First : at, at, sum.Counts.And(counts));
+    }
+
+    /// <param name="since">The beginning of the loss; null if it is now.</param>
+    public void Lose(TrafficLossKind kind, long count, DateTimeOffset? since = null)
+    {
+        var now = time.GetUtcNow();
+        var loss = new TrafficLoss(node, kind, since ?? now, now, count);
+        _losses[kind] = _losses.TryGetValue(kind, out var earlier) ? earlier.Plus(loss) : loss;
+    }
+
+    public Dictionary<ConnectionKey, ConnectionSum> Take() => Interlocked.Exchange(ref _sums, []);
+
+    public TrafficLoss[] TakeLosses()
+    {
+        TrafficLoss[] losses = [.. _losses.Values];
+        _losses.Clear();
+        return losses;
+    }
+
+    private IpAddress Admit(IpAddress address, DateTimeOffset at)
+    {
+        foreach (var cidr in inside)
+        {
+            if (cidr.Contains(address))
+                return address;
+        }
+        if (at.UtcTicks / TimeSpan.TicksPerMinute is var minute && minute > _minute)
+        {
+            _minute = minute;
+            _external.Clear();
+        }
+        if (_external.Count < MaxExternalAddresses)
+            _external.Add(address);
+        return _external.Contains(address) ? address : address.IsV6 ? IpAddress.V6(0) : IpAddress.V4(0);
+    }
+}

@@ -1,0 +1,63 @@
+using System.Threading.Channels;
+using Fabric.Datapath;
+using Fabric.Messages;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Traffic.Export;
+
+/// <summary>A destination of flow records. Called by one thread at a time, off the event loop.</summary>
+internal interface IFlowSink : IDisposable
+{
+    /// <exception cref="IOException">The records have not arrived; they are sent again.</exception>
+    Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken);
+}
+
+/// <summary>Holds records until their destination takes them. If it is full, it drops new records and counts them. Any thread.</summary>
+internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeProvider time, AgentLog log)
+{
+    /// <summary>More than the largest batch of the recorder; about 10 MB.</summary>
+    public const int Capacity = 20_000;
+
+    public const int BatchSize = 500;
+
+    private readonly Channel<TrafficRecord> _queue = Channel.CreateBounded<TrafficRecord>(Capacity);
+    private long _sent, _dropped;
+
+    public string Name => target.Name;
+
+    public long Sent => Interlocked.Read(ref _sent);
+
+    public long Dropped => Interlocked.Read(ref _dropped);
+
+    /// <summary>Why the last batch has not arrived; null if it has.</summary>
+    public string? Fault { get; private set; }
+
+    public void Add(IEnumerable<TrafficRecord> records) =>
+        Interlocked.Add(ref _dropped, records.Count(record => target.Filter.Matches(record.Flow) && !_queue.Writer.TryWrite(record)));
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        using var owned = sink;
+        var (batch, backoff) = (new List<TrafficRecord>(), new Backoff(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30)));
+        while (batch.Count > 0 || await _queue.Reader.WaitToReadAsync(cancellationToken))
+        {
+            while (batch.Count < BatchSize && _queue.Reader.TryRead(out var record))
+                batch.Add(record);
+            try
+            {
+                await sink.SendAsync(batch, cancellationToken);
+                Interlocked.Add(ref _sent, batch.Count);
+                batch.Clear();
+                backoff.Reset();
+                Fault = null;
+            }
+            catch (IOException e)
+            {
+                if (Fault is null)
+                    log.Warn($"flow records can't be exported to {Name}, and are queued: {e.Message}");
+                Fault = e.Message;
+                await Task.Delay(backoff.Next(), time, cancellationToken);
+            }
+        }
+    }
+}

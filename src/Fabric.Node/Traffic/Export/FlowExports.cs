@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Endpoints;
+
+namespace Fabric.Node.Traffic.Export;
+
+/// <summary>Runs a queue for each destination of <c>--flow-export</c>, so that a slow one holds up no other.</summary>
+internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPart, ITrafficListener, IFactSource, IMetricSource
+{
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        TaskGroup.RunAsync(term => [.. queues.Select(queue => Task.Run(() => queue.RunAsync(term), term))], cancellationToken);
+
+    public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
+    {
+        foreach (var queue in queues)
+            queue.Add(records);
+    }
+
+    public NodeFacts AddTo(NodeFacts facts) =>
+        facts.WithConditions(queues.Select(queue => queue.Fault is { } fault ? $"flow records can't be exported to {queue.Name}: {fault}" : null));
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        var records = metrics.Counter("fabric_flow_export_records_total", "Flow records that were sent, or dropped from a full queue.", "destination", "result");
+        foreach (var same in queues.GroupBy(queue => queue.Name))
+        {
+            records.WithLabels(same.Key, "sent").IncTo(same.Sum(queue => queue.Sent));
+            records.WithLabels(same.Key, "dropped").IncTo(same.Sum(queue => queue.Dropped));
+        }
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,103 @@
+using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+using OpenTelemetry;
+using OpenTelemetry.Exporter;
+using OpenTelemetry.Resources;
+
+namespace Fabric.Node.Traffic.Export;
+
+/// <summary>Sends each record as an OpenTelemetry log record, by OTLP over HTTP. <c>OTEL_EXPORTER_OTLP_HEADERS</c> adds credentials.</summary>
+internal sealed class OtlpSink : IFlowSink
+{
+    private readonly Outcome _outcome = new();
+    private readonly BatchLogRecordExportProcessor _processor;
+    private readonly ILoggerFactory _factory;
+    private readonly ILogger _logger;
+
+    public OtlpSink(Uri endpoint, NodeName node)
+    {
+        var exporter = new OtlpLogExporter(new OtlpExporterOptions
+        {
+            Endpoint = endpoint, Protocol = OtlpExportProtocol.HttpProtobuf,
+            HttpClientFactory = () => new HttpClient(_outcome, disposeHandler: false) { Timeout = TimeSpan.FromSeconds(10) },
+        });
+        // It sends only when it is flushed, so that each batch is one request with a known outcome.
+        _processor = new BatchLogRecordExportProcessor(exporter, 2 * ExportQueue.BatchSize, int.MaxValue, maxExportBatchSize: 2 * ExportQueue.BatchSize);
+        _factory = LoggerFactory.Create(logging => logging.AddOpenTelemetry(options =>
+        {
+            options.IncludeFormattedMessage = true;
+            options.SetResourceBuilder(ResourceBuilder.CreateEmpty().AddAttributes([new("service.name", "fabric"), new("k8s.node.name", node.Value)]));
+            options.AddProcessor(_processor);
+        }));
+        _logger = _factory.CreateLogger("fabric.flow");
+    }
+
+    public async Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken)
+    {
+        _outcome.Fault = "the collector did not answer";
+        foreach (var record in records)
+        {
+            var text = $"{record.Flow.Source} -> {record.Flow.Target} {record.Flow.PortName} {Names.Of(record.Flow.Verdict)}";
+            _logger.Log(record.Flow.Verdict == TrafficVerdict.Allowed ? LogLevel.Information : LogLevel.Warning,
+                default, AttributesOf(record), null, (_, _) => text);
+        }
+        await Task.Run(() => _processor.ForceFlush(), cancellationToken).WaitAsync(cancellationToken);
+        if (_outcome.Fault is { } fault)
+            throw new IOException(fault);
+    }
+
+    public void Dispose()
+    {
+        // The agent's stop does not wait for a collector.
+        _processor.Shutdown(0);
+        _factory.Dispose();
+        _outcome.Dispose();
+    }
+
+    /// <summary>With the names of OpenTelemetry's semantic conventions where they have one.</summary>
+    private static List<KeyValuePair<string, object?>> AttributesOf(TrafficRecord record)
+    {
+        var (flow, counts) = (record.Flow, record.Counts);
+        (string Name, object? Value)[] all =
+        [
+            .. EndOf("source", flow.Source), .. EndOf("destination", flow.Target), ("destination.port", (int)flow.Port),
+            ("network.transport", flow.ProtocolName), ("network.type", flow.Source.Address.IsV6 ? "ipv6" : "ipv4"),
+            ("flow.start", Rfc3339TimeConverter.Text(record.First)), ("flow.end", Rfc3339TimeConverter.Text(record.Last)),
+            ("flow.connections", counts.Connections), ("flow.packets", counts.Packets), ("flow.bytes", counts.Bytes),
+            ("flow.reply_packets", counts.ReplyPackets), ("flow.reply_bytes", counts.ReplyBytes),
+            ("flow.network", flow.Network?.Value), ("flow.service", flow.Service?.ToString()), ("flow.egress_ip", flow.EgressIp?.ToString()),
+            ("flow.verdict", Names.Of(flow.Verdict)), ("flow.policy", flow.Decisive?.Policy), ("flow.rule", flow.Decisive?.Rule),
+        ];
+        return [.. all.Where(a => a.Value is not null).Select(a => KeyValuePair.Create(a.Name, a.Value))];
+
+        static (string, object?)[] EndOf(string side, TrafficEnd end) =>
+        [
+            ($"{side}.address", end.Address.ToString()), ($"{side}.k8s.namespace.name", end.Namespace), ($"{side}.k8s.pod.name", end.Pod),
+            ($"{side}.k8s.workload.name", end.Workload), ($"{side}.k8s.node.name", end.Node?.Value),
+        ];
+    }
+
+    /// <summary>Sees the result of the exporter's request, which the SDK tells no caller.</summary>
+    private sealed class Outcome() : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
+    {
+        public volatile string? Fault;
+
+        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            SendAsync(request, cancellationToken).GetAwaiter().GetResult();
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                Fault = response.IsSuccessStatusCode ? null : $"the collector answers with HTTP status {(int)response.StatusCode}";
+                return response;
+            }
+            catch (HttpRequestException e)
+            {
+                Fault = e.Message;
+                throw;
+            }
+        }
+    }
+}

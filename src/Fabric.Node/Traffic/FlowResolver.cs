@@ -1,0 +1,137 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Connections;
+using Fabric.Policy;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>What the event loop knows of the node at one moment. Immutable.</summary>
+internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited);
+
+/// <summary>Turns the datapath's sums into flow records, with what this node knows by itself. One thread at a time.</summary>
+/// <remarks>
+/// A connection to a Service has up to three conntrack entries on a node. The one that translates it has both the Service and the endpoint, so it
+/// becomes the record, and the others are skipped.
+/// </remarks>
+/// <param name="notMasqueraded">Destinations for which no egress IP is used.</param>
+internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasqueraded)
+{
+    // Bits of ct_mark, as in ConntrackLayout.
+    private const uint FromGateway = 1, ToService = 2;
+
+    /// <summary>Longer than the listings of a lasting connection are apart.</summary>
+    private static readonly TimeSpan s_translated = TimeSpan.FromMinutes(5);
+
+    private readonly FrontendIndex _frontends = new();
+    private readonly FlowVerdicts _verdicts = new();
+    private readonly Dictionary<(IpAddress, byte, ushort), DateTimeOffset> _translatedByHost = [];
+    private NodeSnapshot _now = new(NodeState.Initial, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty, AuditedPolicies.None);
+    private AddressMap _addresses = AddressMap.Of(NodeState.Initial, null);
+
+    public IEnumerable<TrafficRecord> Resolve(IReadOnlyDictionary<ConnectionKey, ConnectionSum> sums, NodeSnapshot now)
+    {
+        if (now.State.Bridge.Configured is not { } bridge)
+            yield break;
+        (_now, _addresses) = (now, AddressMap.Of(now.State, _addresses));
+        _frontends.Follow(now.State.Services);
+        _verdicts.Follow(now.State, now.Audited);
+        // The host's entries come first, because they decide which others are skipped.
+        foreach (var (key, sum) in sums.OrderBy(s => s.Key.Zone != 0))
+        {
+            if (Resolve(key, sum, bridge) is { } flow)
+                yield return new TrafficRecord(sum.First, sum.Last, node, now.State.Ordering, flow, sum.Counts);
+        }
+    }
+
+    public void Forget(DateTimeOffset now)
+    {
+        foreach (var (service, seen) in _translatedByHost)
+        {
+            if (now - seen > s_translated)
+                _translatedByHost.Remove(service);
+        }
+    }
+
+    private TrafficFlow? Resolve(ConnectionKey key, ConnectionSum sum, BridgeEvent.BridgeConfigured bridge)
+    {
+        var isDefault = key.Zone == bridge.ConntrackZone || key.Zone is 0 or ConntrackLayout.ServiceZone;
+        var (from, to) = isDefault ? (null, null) : (NetworkOf(key.Zone, key.Source), NetworkOf(key.Zone, key.Target));
+        if (!isDefault && to is null)
+            return null;
+        var flow = new TrafficFlow(Find(from, key.Source), Find(to, key.Target), key.Protocol, key.Port) { Network = to };
+        if (!IsRecorded(key, sum, flow))
+            return null;
+        flow = flow with
+        {
+            Service = key.Asked is var (address, port) ? _frontends.Find(address, key.Protocol, port) : _frontends.Find(key.Frontend),
+            TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
+            EgressIp = isDefault && key.DroppedAt is null ? EgressIpOf(flow) : null,
+        };
+        return WithVerdicts(flow, key, sum.Counts, from);
+    }
+
+    private bool IsRecorded(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)
+    {
+        if (key.DroppedAt is not null || key.Zone == ConntrackLayout.ServiceZone)
+            return true;
+        if (key is { Zone: 0, Asked: var (address, port) })
+        {
+            if (IsOwnPod(flow.Source))
+                _translatedByHost[(address, key.Protocol, port)] = sum.Last;
+            return IsOwnPod(flow.Source);
+        }
+        // To kube-proxy, and back from it.
+        var isHostLeg = IsOwnPod(flow.Source) && ((key.Mark & FromGateway) != 0 || _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
+        return (key.Mark & ToService) == 0 && !isHostLeg
+            && (IsOwnPod(flow.Source) || IsOwnPod(flow.Target) || flow.Source.Node == node && flow.Target.Kind == TrafficEndKind.Pod);
+    }
+
+    private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
+    {
+        var connection = new PolicyConnection(key.Source, key.Target, key.Protocol, key.Port);
+        // Policies don't apply between a pod and its own node, or itself.
+        var isExempt = key.Source == key.Target
+            || flow.Source.Node == flow.Target.Node && (flow.Source.Kind, flow.Target.Kind) is not (TrafficEndKind.Pod, TrafficEndKind.Pod);
+        flow = flow with
+        {
+            Egress = Ruling(flow.Source, from, PolicyDirection.Egress),
+            Ingress = key.DroppedAt == PolicyDirection.Egress ? null : Ruling(flow.Target, flow.Network, PolicyDirection.Ingress),
+        };
+        if (key.DroppedAt is not null || flow.Verdict != TrafficVerdict.Denied)
+            return flow;
+        // A Service's entry is made before policies see the packet, and a cut connection keeps its entry. Their dropped packets are recorded.
+        if (counts.ReplyPackets == 0 && (key.Asked is not null || counts.Connections == 0))
+            return null;
+        // It passed before the policies changed.
+        return flow with { Egress = null, Ingress = null };
+
+        TrafficRuling? Ruling(TrafficEnd end, NetworkName? network, PolicyDirection direction) =>
+            key.DroppedAt == direction ? _verdicts.OfDropped(end, network, direction, connection)
+            : IsOwnPod(end) && !isExempt ? _verdicts.Of(end, network, direction, connection) : null;
+    }
+
+    /// <summary>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</summary>
+    private IpAddress? MasqueradeOf(ConnectionKey key, TrafficFlow flow, BridgeEvent.BridgeConfigured bridge) =>
+        key.Zone == ConntrackLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
+            ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
+
+    private IpAddress? EgressIpOf(TrafficFlow flow)
+    {
+        var (egress, target) = (_now.State.Egress, flow.Target.Address);
+        if (egress.IsEmpty || !IsOwnPod(flow.Source) || flow.Target.Kind != TrafficEndKind.External || notMasqueraded.Any(cidr => cidr.Contains(target)))
+            return null;
+        return egress.Pods.GetValueOrDefault(flow.Source.ToString())?.Number is { } number
+            ? egress.Ways.GetValueOrDefault(number)?.ExitOf(target.IsV6)?.Address : null;
+    }
+
+    private TrafficEnd Find(NetworkName? network, IpAddress address) => _now.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
+
+    private bool IsOwnPod(TrafficEnd end) => end.Kind == TrafficEndKind.Pod && end.Node == node;
+
+    /// <summary>Routed networks share a zone, and have no address in common.</summary>
+    /// <returns>Null if no network of this node has the zone.</returns>
+    private NetworkName? NetworkOf(ushort zone, IpAddress address) => _now.State.Networks.Values.Where(n => n.ConntrackZone == zone)
+        .OrderByDescending(n => n.Subnets.Any(s => s.Cidr.Contains(address))).FirstOrDefault()?.Network;
+}

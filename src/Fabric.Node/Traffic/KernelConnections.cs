@@ -1,0 +1,147 @@
+using System.Numerics;
+using Fabric.Datapath.Pipeline;
+using Fabric.Linux;
+using Fabric.Linux.Conntrack;
+using Fabric.Linux.Netlink;
+using Fabric.Messages;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>
+/// Counts the connections in the kernel's conntrack table: those of the kernel datapath, and those that the host translates. One thread at a time.
+/// </summary>
+/// <remarks>
+/// An event counts each new connection, however short. Packets and bytes come from listings and from the event of its end. Each adds the growth since
+/// the last listing. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> if the kernel refuses.
+/// </remarks>
+/// <param name="maxEvents">In a second. Above it, the kernel delivers a random sample, which is scaled up.</param>
+internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
+{
+    /// <summary>About 5 MB. Further connections get their packets and bytes when they end.</summary>
+    private const int MaxFollowed = 65_536;
+
+    private const string EventsSetting = "net/netfilter/nf_conntrack_events";
+
+    private readonly Dictionary<ulong, (TrafficCounts Counts, int Listing)> _followed = [];
+    private ConntrackEvents? _events;
+    private HostConnections? _table;
+    private DateTimeOffset _now;
+    private int _listing;
+    private uint _dropped;
+    private (long Since, long Events) _rate;
+
+    /// <summary>1 in how many events are read.</summary>
+    public uint Sampling { get; private set; } = 1;
+
+    /// <summary>False if the host has turned conntrack events off. Listings then count the connections, and miss the shortest.</summary>
+    public bool HasEvents { get; private set; } = true;
+
+    /// <returns>The number of events.</returns>
+    public int ReadEvents()
+    {
+        if (_events is null)
+            (_events, _rate) = (ConntrackEvents.Open(), (time.GetTimestamp(), 0));
+        _now = time.GetUtcNow();
+        var count = _events.Read(Created, Destroyed, max: 200_000);
+        var dropped = count == 0 ? 0 : _events.Dropped - _dropped;
+        _dropped += dropped;
+        if (dropped > 0)
+            sums.Lose(TrafficLossKind.Events, dropped);
+        if (Sampling > 1 && count > 0)
+            sums.Lose(TrafficLossKind.Sampled, Sampling);
+        AdjustSampling(_events, count + dropped);
+        return count;
+    }
+
+    /// <param name="isBaseline">True if an earlier agent has counted these connections so far.</param>
+    public void List(bool isBaseline)
+    {
+        _table ??= HostConnections.Open();
+        (_now, _listing) = (time.GetUtcNow(), _listing + 1);
+        _table.List(report => Listed(report, isBaseline));
+        // The listing has loaded the module, which brings the setting.
+        HasEvents = settings.Exists(EventsSetting) && settings.Read(EventsSetting) != "0";
+        // The event of a connection that ended during the last listing has been read by now.
+        foreach (var (id, followed) in _followed)
+        {
+            if (followed.Listing < _listing - 1)
+                _followed.Remove(id);
+        }
+    }
+
+    public void Dispose()
+    {
+        _events?.Dispose();
+        _table?.Dispose();
+    }
+
+    /// <summary>The smallest power of two that brings a rate below the limit.</summary>
+    internal static uint SamplingFor(double eventsPerSecond, int limit) =>
+        BitOperations.RoundUpToPowerOf2((uint)Math.Max(1, Math.Ceiling(eventsPerSecond / limit)));
+
+    private void AdjustSampling(ConntrackEvents events, long count)
+    {
+        _rate.Events += count * Sampling;
+        var seconds = time.GetElapsedTime(_rate.Since).TotalSeconds;
+        if (seconds < 1)
+            return;
+        var wanted = SamplingFor(_rate.Events / seconds, maxEvents);
+        _rate = (time.GetTimestamp(), 0);
+        if (wanted != Sampling)
+            events.Sample(Sampling = wanted);
+    }
+
+    private void Created(ConntrackReport report)
+    {
+        if (KeyOf(report) is { } key)
+            sums.Add(key, new TrafficCounts(Sampling), _now);
+    }
+
+    private void Destroyed(ConntrackReport report)
+    {
+        if (KeyOf(report) is not { } key)
+            return;
+        _followed.Remove(IdOf(report), out var listed);
+        if (CountsOf(report).Since(listed.Counts) is { TotalPackets: > 0 } rest)
+            sums.Add(key, new TrafficCounts(
+                0, 0, rest.Packets * Sampling, rest.Bytes * Sampling, rest.ReplyPackets * Sampling, rest.ReplyBytes * Sampling), _now);
+    }
+
+    private void Listed(ConntrackReport report, bool isBaseline)
+    {
+        if (KeyOf(report) is not { } key)
+            return;
+        var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
+        // Closed connections may use only half, so that lasting ones find room.
+        if (_followed.TryGetValue(id, out var listed) || _followed.Count < (report.IsEstablished ? MaxFollowed : MaxFollowed / 2))
+        {
+            var isNew = listed.Listing == 0 && !HasEvents;
+            _followed[id] = (CountsOf(report), _listing);
+            if (!isBaseline)
+                counts = CountsOf(report).Since(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
+        }
+        if (counts != default)
+            sums.Add(key, counts, _now);
+    }
+
+    /// <returns>Null for the host's own connections, unless it has translated their destination.</returns>
+    private static ConnectionKey? KeyOf(ConntrackReport report)
+    {
+        var (zone, protocol, original, reply) = report.Entry;
+        var isTranslated = !original.Destination.Equals(reply.Source) || original.DestinationPort != reply.SourcePort;
+        if (zone == 0 && !isTranslated || zone == ConntrackLayout.MasqueradeZone)
+            return null;
+        return new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
+        {
+            Asked = isTranslated ? (IpAddress.From(original.Destination), original.DestinationPort) : null,
+            TranslatedSource = original.Source.Equals(reply.Destination) ? null : IpAddress.From(reply.Destination),
+            Mark = zone == 0 ? 0 : report.Mark,
+        };
+    }
+
+    private static ulong IdOf(ConntrackReport report) =>
+        (ulong)report.Id << 32 | (ulong)report.Entry.Original.SourcePort << 16 | report.Entry.Original.DestinationPort;
+
+    private static TrafficCounts CountsOf(ConntrackReport report) =>
+        new(0, 0, report.Sent.Packets, report.Sent.Bytes, report.Replied.Packets, report.Replied.Bytes);
+}

@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Node.Base;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>The names of the Services that kube-proxy serves. It watches Services only once a name is needed. Lives on the event loop.</summary>
+internal sealed class ServiceNames : IAgentPart
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
+
+    private readonly Informer<ServiceObject, Places> _services;
+    private readonly TimeProvider _time;
+    private readonly ChangeSignal _needed = new();
+    private (long Version, Dictionary<IpAddress, string> Addresses, Dictionary<int, string> NodePorts) _index = (-1, [], []);
+
+    public ServiceNames(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter)
+    {
+        _time = time;
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log.Warn, jitter) { TakesCached = true };
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await _needed.WaitAsync(0, cancellationToken);
+        await _services.RunAsync(cancellationToken);
+    }
+
+    /// <summary>The first call starts the watch, and waits two seconds at most for its list.</summary>
+    public async Task PrepareAsync(CancellationToken cancellationToken)
+    {
+        if (_needed.Count > 0)
+            return;
+        _needed.Raise();
+        await _services.Changed.UntilAsync(() => _services.HasSynced, s_timeout, _time, cancellationToken);
+    }
+
+    public string? Find(IpAddress address, ushort port)
+    {
+        if (_index.Version != _services.Changed.Count)
+        {
+            _index = (_services.Changed.Count, [], []);
+            foreach (var (key, places) in _services.Objects)
+            {
+                foreach (var own in places.Addresses)
+                    _index.Addresses[own] = $"{key}";
+                foreach (var nodePort in places.NodePorts)
+                    _index.NodePorts[nodePort] = $"{key}";
+            }
+        }
+        return _index.Addresses.GetValueOrDefault(address) ?? _index.NodePorts.GetValueOrDefault(port);
+    }
+
+    private sealed record Places(ImmutableArray<IpAddress> Addresses, ImmutableArray<int> NodePorts)
+    {
+        public static Places Of(ServiceObject service)
+        {
+            string?[] texts =
+                [.. service.Spec?.ClusterIPs ?? [], .. service.Spec?.ExternalIPs ?? [], .. (service.Status?.LoadBalancer?.Ingress ?? []).Select(i => i.Ip)];
+            return new Places([.. texts.Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()],
+                [.. (service.Spec?.Ports ?? []).Select(p => p.NodePort).OfType<int>()]);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+using Fabric.Datapath;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Connections;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+using Fabric.Node.Policies;
+using Fabric.Node.Traffic.Export;
+using Fabric.Policy;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Node.Traffic;
+
+internal static class TrafficFeature
+{
+    /// <summary>Flow records, their export and their metrics, as far as the options ask for them.</summary>
+    public static IServiceCollection AddFlowRecords(this IServiceCollection services, NodeOptions options)
+    {
+        services.AddSingleton<IAdminRoutes, TrafficRoutes>();
+        if (options.FlowRecords is not { } records)
+            return services;
+        if (options.Kubernetes is not null)
+            services.AddPart<ServiceNames>();
+        if (options.MetricsAddress is not null)
+        {
+            services.AddSingleton<TrafficMetrics>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<TrafficMetrics>())
+                .AddSingleton<IMetricSource>(s => s.GetRequiredService<TrafficMetrics>());
+        }
+        if (!records.Exports.IsEmpty)
+            services.AddExports(options.NodeName, records);
+        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddFacts<TrafficRecorder>();
+    }
+
+    private static void AddExports(this IServiceCollection services, NodeName node, FlowRecordOptions records) => services
+        .AddPart(s => new FlowExports(
+        [
+            .. records.Exports.Select(to => new ExportQueue(to, SinkOf(to, node), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())),
+        ]))
+        .AddFacts<FlowExports>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<FlowExports>())
+        .AddSingleton<IMetricSource>(s => s.GetRequiredService<FlowExports>());
+
+    private static IFlowSink SinkOf(FlowExportTarget target, NodeName node) => target.Format switch
+    {
+        FlowExportFormat.JsonLines => new JsonLinesSink(target.Url.LocalPath),
+        FlowExportFormat.Ipfix => new IpfixSink(target.Url.IdnHost, target.Url.Port, node),
+        FlowExportFormat.Otlp => new OtlpSink(target.Url, node),
+    };
+
+    private static Func<NodeSnapshot> SnapshotOf(IServiceProvider services)
+    {
+        var (state, pods, policies) =
+            (services.GetRequiredService<Func<NodeState>>(), services.GetRequiredService<PodDirectory>(), services.GetService<PolicyFollower>());
+        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None);
+    }
+}

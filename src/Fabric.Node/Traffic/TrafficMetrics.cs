@@ -1,0 +1,55 @@
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+using Prometheus;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Traffic by namespace and verdict, and the losses of flow records. Lives on the event loop.</summary>
+internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IMetricSource
+{
+    /// <summary>For each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
+    public const int MaxSeries = 500;
+
+    // Namespace names have no parentheses.
+    private const string Other = "(other)";
+
+    private readonly HashSet<(string, string, string, TrafficVerdict)> _series = [];
+
+    private Counter Connections => metrics.Counter("fabric_traffic_connections_total", "New connections and denied attempts, from the flow records.",
+        "direction", "source_namespace", "target_namespace", "verdict");
+
+    private Counter Bytes => metrics.Counter("fabric_traffic_bytes_total", "Bytes of connections in both directions, from the flow records.",
+        "direction", "source_namespace", "target_namespace", "verdict");
+
+    private Counter Lost => metrics.Counter("fabric_flow_records_lost_total", "Events, packets and connections that the flow records lack.", "kind");
+
+    public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
+    {
+        foreach (var same in records.GroupBy(r => (DirectionOf(r), NamespaceOf(r.Flow.Source), NamespaceOf(r.Flow.Target), r.Flow.Verdict), r => r.Counts))
+        {
+            var (direction, source, target, verdict) = same.Key;
+            if (_series.Count < MaxSeries)
+                _series.Add(same.Key);
+            string[] labels = _series.Contains(same.Key) ? [direction, source, target, Names.Of(verdict)] : [direction, Other, Other, Names.Of(verdict)];
+            Connections.WithLabels(labels).Inc(same.Sum(c => c.Connections));
+            Bytes.WithLabels(labels).Inc(same.Sum(c => c.TotalBytes));
+        }
+        foreach (var loss in losses.Where(loss => loss.Kind is TrafficLossKind.Events or TrafficLossKind.Denied or TrafficLossKind.Flows))
+            Lost.WithLabels(Names.Of(loss.Kind)).Inc(loss.Count);
+    }
+
+    public Task CollectAsync(NodeMetrics all, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        // A rate needs a first sample.
+        foreach (var kind in (TrafficLossKind[])[TrafficLossKind.Events, TrafficLossKind.Denied, TrafficLossKind.Flows])
+            Lost.WithLabels(Names.Of(kind)).Publish();
+        _ = (Connections, Bytes);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Both nodes count a connection between them: one as egress, the other as ingress.</summary>
+    private static string DirectionOf(TrafficRecord record) =>
+        record.Flow.Source.Node != record.Node ? "ingress" : record.Flow.Target.Node != record.Node ? "egress" : "local";
+
+    private static string NamespaceOf(TrafficEnd end) => end.Namespace ?? $"({Names.Of(end.Kind)})";
+}

@@ -1,0 +1,165 @@
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Linux;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Receives each batch of flow records, on the event loop. It must not wait.</summary>
+internal interface ITrafficListener
+{
+    void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses);
+}
+
+/// <summary>Keeps the node's flow records: collects connections, names them, and passes the sums to the store and the listeners.</summary>
+/// <remarks>Lives on the event loop, and reads and writes off it. Forwarding never depends on it.</remarks>
+internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
+{
+    /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
+    private const int BusyEvents = 200;
+
+    private static readonly TimeSpan s_idle = TimeSpan.FromSeconds(1), s_busy = TimeSpan.FromMilliseconds(200), s_flush = TimeSpan.FromSeconds(10);
+
+    private readonly NodeName _node;
+    private readonly Func<NodeState> _state;
+    private readonly Func<NodeSnapshot> _snapshot;
+    private readonly FlowNamer _namer;
+    private readonly ITrafficListener[] _listeners;
+    private readonly TimeProvider _time;
+    private readonly ConnectionSums _sums;
+    private readonly KernelConnections _kernel;
+    private readonly DeniedPackets _denied;
+    private readonly ConnectionCollector _collector;
+    private readonly FlowResolver _resolver;
+    private readonly TrafficStore _store;
+    private readonly SemaphoreSlim _turn = new(1);
+    private Dictionary<TrafficFlow, TrafficRecord> _pending = [];
+    private long? _flushed;
+    private bool _isRunning;
+
+    public TrafficRecorder(NodeOptions options, Func<NodeState> state, Func<NodeSnapshot> snapshot, OvsSwitch ovs, FlowNamer namer,
+        IEnumerable<ITrafficListener> listeners, TimeProvider time, AgentLog log)
+    {
+        (_node, _state, _snapshot, _namer, _listeners, _time) = (options.NodeName, state, snapshot, namer, [.. listeners], time);
+        _sums = new ConnectionSums(_node, [.. options.ClusterCidrs, .. options.ServiceCidrs, ServicePortal.Link(false), ServicePortal.Link(true)], time);
+        _kernel = new KernelConnections(_sums, new Sysctl(options.SysctlDir), options.FlowRecords!.MaxEvents, time);
+        _denied = new DeniedPackets(_sums, token => MeterDropsAsync(ovs, token), time);
+        _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, options.OvsRunDir, time), _denied, time);
+        _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
+        _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords.Retention, time, log);
+        ovs.PacketReceived += _denied.Take;
+    }
+
+    /// <inheritdoc cref="KernelConnections.Sampling"/>
+    public uint Sampling => _kernel.Sampling;
+
+    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(
+        (_collector.Fault ?? _store.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
+        Sampling > 1 ? $"flow records are estimated from 1 in {Sampling} conntrack events: raise --flow-records-rate for exact counts" : null);
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        _isRunning = true;
+        try
+        {
+            while (true)
+            {
+                var events = await StepAsync(isQuery: false, cancellationToken);
+                await Task.Delay(events > BusyEvents ? s_busy : s_idle, _time, cancellationToken);
+            }
+        }
+        finally
+        {
+            _isRunning = false;
+            await _turn.WaitAsync(CancellationToken.None);
+            await FlushAsync(isLast: true, new CancellationToken(canceled: true));
+            Dispose();
+            _turn.Release();
+        }
+    }
+
+    /// <summary>Stores everything up to now.</summary>
+    /// <returns>The store's path.</returns>
+    public async Task<string> FlushAsync(CancellationToken cancellationToken)
+    {
+        await StepAsync(isQuery: true, cancellationToken);
+        return _store.Path;
+    }
+
+    public void Dispose()
+    {
+        _kernel.Dispose();
+        _store.Dispose();
+    }
+
+    private async Task<int> StepAsync(bool isQuery, CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken);
+        try
+        {
+            if (!_isRunning)
+                return 0;
+            var state = _state();
+            _sums.DefaultZone = state.Bridge.Configured?.ConntrackZone ?? 0;
+            // A client that leaves must not end a listing in the middle, which would count its first part twice.
+            var working = isQuery ? CancellationToken.None : cancellationToken;
+            var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, working), working);
+            if (!_sums.IsEmpty && _snapshot() is var now)
+                await Task.Run(() => Resolve(now), CancellationToken.None);
+            if (isQuery || _flushed is not { } flushed || _time.GetElapsedTime(flushed) >= s_flush)
+            {
+                await _denied.CountLossesAsync(working);
+                await FlushAsync(isLast: false, working);
+            }
+            return events;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private void Resolve(NodeSnapshot now)
+    {
+        // Several keys may be one flow, and their connections were open at the same time.
+        var records = _resolver.Resolve(_sums.Take(), now).GroupBy(r => r.Flow)
+            .Select(same => same.Aggregate((a, b) => a.Plus(b) with { Counts = a.Counts.And(b.Counts) }));
+        foreach (var record in records)
+        {
+            if (_pending.TryGetValue(record.Flow, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
+                _pending[record.Flow] = earlier?.Plus(record) ?? record;
+            else
+                _sums.Lose(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
+        }
+    }
+
+    private async Task FlushAsync(bool isLast, CancellationToken cancellationToken)
+    {
+        _flushed = _time.GetTimestamp();
+        var (records, losses) = (await _namer.NameAsync(_node, _pending.Values, cancellationToken), _sums.TakeLosses());
+        _pending = [];
+        foreach (var listener in _listeners)
+            listener.Add(records, losses);
+        _resolver.Forget(_time.GetUtcNow());
+        await Task.Run(() => _store.Write(records, losses, isLast), CancellationToken.None);
+    }
+
+    private static async Task<ulong?> MeterDropsAsync(OvsSwitch ovs, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return ovs.HasMeters ? await ovs.CountMeterDropsAsync(Meter.Controller, cancellationToken) : null;
+        }
+        catch (SwitchException)
+        {
+            // It is read again with the next batch.
+            return null;
+        }
+    }
+}

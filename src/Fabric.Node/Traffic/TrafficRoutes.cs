@@ -1,0 +1,47 @@
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>The admin route of <c>fabric observe</c>.</summary>
+/// <param name="recorder">Null if flow records are off.</param>
+internal sealed class TrafficRoutes(NodeOptions options, EventLoop loop, TimeProvider time, TrafficRecorder? recorder = null) : IAdminRoutes
+{
+    /// <summary>A query holds all flows of its time range in memory.</summary>
+    private readonly SemaphoreSlim _queries = new(2);
+
+    public IEnumerable<AdminRoute> Routes => [new(TrafficAnswer.Path, AnswerAsync, TrafficQuery.Parameters)];
+
+    private async Task AnswerAsync(AdminRequest request)
+    {
+        var query = Parse(request);
+        if (recorder is null)
+            throw new AdminException(503, "this agent keeps no flow records: start it with --flow-records on");
+        await _queries.WaitAsync(request.Aborted);
+        try
+        {
+            var path = await loop.RunAsync(() => recorder.FlushAsync(request.Aborted));
+            var answer = await Task.Run(() => TrafficReader.Read(path, options.NodeName, query, request.Aborted), request.Aborted);
+            await request.WriteAsync(answer, TrafficJson.Default.TrafficAnswer);
+        }
+        finally
+        {
+            _queries.Release();
+        }
+    }
+
+    private TrafficQuery Parse(AdminRequest request)
+    {
+        try
+        {
+            return TrafficQuery.Parse(name => request[name], time.GetUtcNow());
+        }
+        catch (TrafficFilterException e)
+        {
+            throw new AdminException(400, e.Message, e.Parameter, e.Value);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>The agent's file of flow records. A failure costs records, and never stops the agent. One thread at a time, off the event loop.</summary>
+internal sealed class TrafficStore(string path, NodeName node, Retention retention, TimeProvider time, AgentLog log) : IDisposable
+{
+    /// <summary>An idle node writes this often, so that the next agent knows when recording stopped.</summary>
+    private static readonly TimeSpan s_heartbeat = TimeSpan.FromMinutes(1);
+
+    private TrafficWriter? _writer;
+    private TrafficLoss? _unwritten;
+    private DateTimeOffset? _written;
+
+    public string Path => path;
+
+    /// <summary>Why the last write failed; null if it did not.</summary>
+    public string? Fault { get; private set; }
+
+    /// <param name="isLast">True when the agent stops.</param>
+    public void Write(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses, bool isLast)
+    {
+        var now = time.GetUtcNow();
+        if (records.Count == 0 && losses.Count == 0 && !isLast && Fault is null && now - _written < s_heartbeat)
+            return;
+        try
+        {
+            _writer ??= TrafficWriter.Open(path);
+            var gap = _written is null && _writer.RecordedUntil is { } until && until < now
+                ? new TrafficLoss(node, TrafficLossKind.Gap, until, now, (long)Math.Ceiling((now - until).TotalSeconds)) : null;
+            _writer.Trim(retention, now);
+            _writer.Write(records, losses.Append(gap).Append(_unwritten).OfType<TrafficLoss>(), now);
+            (_written, _unwritten, Fault) = (now, null, null);
+        }
+        catch (JournalException e)
+        {
+            var loss = new TrafficLoss(node, TrafficLossKind.Store, now, now, records.Count);
+            _unwritten = records.Count == 0 ? _unwritten : _unwritten?.Plus(loss) ?? loss;
+            Fail(e);
+        }
+    }
+
+    public void Dispose()
+    {
+        _writer?.Dispose();
+        _writer = null;
+    }
+
+    private void Fail(JournalException failure)
+    {
+        Dispose();
+        if (Fault is null)
+            log.Warn($"flow records can't be stored{(failure.IsDamage ? ", and their file is replaced" : "")}: {failure.Message}");
+        Fault = $"they can't be stored in {path}: {failure.Reason}";
+        try
+        {
+            if (failure.IsDamage)
+                TrafficFile.Delete(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Fault = $"{path} is damaged, and can't be deleted: {e.Message}";
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Messages;
+using Fabric.Ovs.Unixctl;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Counts the connections of the userspace datapath by comparing listings. It has neither events nor counters. One thread at a time.</summary>
+/// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+internal sealed class UserspaceConnections(ConnectionSums sums, string runDirectory, TimeProvider time)
+{
+    /// <summary>A longer list would stop ovs-vswitchd's main thread for over a second.</summary>
+    public const int MaxEntries = 250_000;
+
+    /// <summary>Open vSwitch keeps a closed connection so long. Listings that are further apart miss some.</summary>
+    private static readonly TimeSpan s_remembered = TimeSpan.FromSeconds(30);
+
+    private HashSet<long> _known = [];
+    private DateTimeOffset? _listed;
+
+    /// <param name="isBaseline">True if an earlier agent has counted these connections.</param>
+    /// <returns>False if there are too many to list.</returns>
+    /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
+    public async Task<bool> ListAsync(string datapathType, bool isBaseline, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        if (now - s_remembered > _listed)
+        {
+            sums.Lose(TrafficLossKind.Gap, (long)Math.Ceiling((now - s_remembered - _listed.Value).TotalSeconds), _listed);
+            _listed = now - s_remembered;
+        }
+        var vswitchd = UnixctlClient.Find(runDirectory);
+        var count = await ConntrackDump.CountAsync(vswitchd, datapathType, cancellationToken);
+        if (count > MaxEntries)
+            return false;
+        var present = new HashSet<long>(count ?? 0);
+        if (count != 0)
+        {
+            await foreach (var entry in ConntrackDump.ReadEntriesAsync(vswitchd, datapathType, cancellationToken))
+                Count(entry, present, isBaseline, now);
+        }
+        (_known, _listed) = (present, now);
+        return true;
+    }
+
+    private void Count(TrackedEntry entry, HashSet<long> present, bool isBaseline, DateTimeOffset now)
+    {
+        var c = entry.Connection;
+        if (c.Zone is 0 or ConntrackLayout.MasqueradeZone)
+            return;
+        var (source, asked, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
+        var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, asked) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
+        var isNew = present.Add(id) && !_known.Contains(id) && !isBaseline;
+        // Without counters, a lasting UDP flow shows only as an open one.
+        var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PolicyPort.Udp;
+        if (!isNew && !isOpen)
+            return;
+        var key = new ConnectionKey((ushort)c.Zone, c.Protocol, source, target, entry.ResponderPort)
+        {
+            Asked = asked != target || c.TargetPort != entry.ResponderPort ? (asked, c.TargetPort) : null,
+            Mark = entry.Mark,
+        };
+        sums.Add(key, new TrafficCounts(isNew ? 1 : 0, isOpen ? 1 : 0), now);
+    }
+}
