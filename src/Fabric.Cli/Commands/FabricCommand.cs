@@ -116,6 +116,7 @@ internal static class FabricCommand
             "fabric policies --at 02:55");
         Add(ServicesCommand.Make(common), "fabric services", "fabric services default/kubernetes", "fabric services 10.96.0.10 --at 02:55");
         Add(BgpCommand.Make(common), "fabric bgp", "fabric bgp 192.0.2.10 --at 02:55", "fabric bgp --all-nodes");
+        Add(new ObserveCommand(common).Make(), ObserveCommand.Examples);
         root.Add(PolicyCommand.Make(common, (command, lines) => examples[command] = lines));
         Add(ActorsCommand.Make(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
         Add(DiffCommand.Make(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0", "fabric diff '#1200' '#1234' --flows");

@@ -57,7 +57,9 @@ internal sealed class PolicyCommand(CommonOptions common)
             _files, _deleted, _namespace,
         };
         test.SetAction(RunAsync);
-        var policy = new Command("policy", "Tests policies before they are applied.") { test };
+        var suggest = new SuggestCommand(common).Make();
+        example(suggest, SuggestCommand.Examples);
+        var policy = new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic.") { test, suggest };
         string[] lines =
         [
             "fabric policy test -f policy.yaml", "kubectl kustomize overlays/prod | fabric policy test -f -",

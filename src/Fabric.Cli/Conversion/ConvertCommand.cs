@@ -1,8 +1,5 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Nodes;
-using YamlDotNet.Serialization;
 
 namespace Fabric.Cli;
 
@@ -44,12 +41,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         var pools = conversion.Run();
         WaitingLine.End();
         await using (var output = FabricCommand.Buffered())
-        {
-            var yaml = new SerializerBuilder().WithQuotingNecessaryStrings(quoteYaml1_1Strings: true).Build();
-            output.Write(common.IsJson(parsed)
-                ? $"{new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. pools]) }.ToJsonString()}\n"
-                : string.Join("---\n", pools.Select(pool => yaml.Serialize(Plain(pool)))));
-        }
+            output.Write(ManifestText.Of(pools, common.IsJson(parsed)));
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))
             await Console.Error.WriteLineAsync($"fabric: {note}");
         return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Wrong;
@@ -67,17 +59,4 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
             throw new CommandException(ExitCode.Usage, $"-f {file}: {e.Message}", e);
         }
     }
-
-    /// <summary>The same as dictionaries, lists and values, which the YAML serializer knows.</summary>
-    private static object? Plain(JsonNode? node) => node switch
-    {
-        JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),
-        JsonArray items => items.Select(Plain).ToList(),
-        _ => node?.GetValueKind() switch
-        {
-            JsonValueKind.Number => long.Parse(node.ToJsonString(), CultureInfo.InvariantCulture),
-            JsonValueKind.True or JsonValueKind.False => (bool)node,
-            _ => (string?)node,
-        },
-    };
 }

@@ -17,6 +17,8 @@ internal static class PolicyView
             output.Write($"CLOSED: {pod.Key}, because the policies that select it are not known yet; only its own node reaches it\n");
         foreach (var condition in a.Conditions)
             output.Write($"{condition}\n");
+        foreach (var policy in a.Audited)
+            output.Write($"AUDIT: {policy} drops nothing; fabric observe --verdict audit shows what it would drop\n");
         foreach (var fault in a.Faults)
             output.Write($"NOT APPLIED: {fault.Policy}, {fault.Field} is '{fault.Value}': {fault.Message}\n");
         if (a.Pods.IsEmpty && a.Rules.IsEmpty)

@@ -1,0 +1,31 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using YamlDotNet.Serialization;
+
+namespace Fabric.Cli;
+
+/// <summary>Kubernetes objects as kubectl apply takes them: YAML documents, or a JSON List.</summary>
+internal static class ManifestText
+{
+    public static string Of(IEnumerable<JsonObject> objects, bool isJson)
+    {
+        if (isJson)
+            return $"{new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. objects]) }.ToJsonString()}\n";
+        var yaml = new SerializerBuilder().WithQuotingNecessaryStrings(quoteYaml1_1Strings: true).Build();
+        return string.Join("---\n", objects.Select(o => yaml.Serialize(Plain(o))));
+    }
+
+    /// <summary>The same as dictionaries, lists and values, which the YAML serializer knows.</summary>
+    private static object? Plain(JsonNode? node) => node switch
+    {
+        JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),
+        JsonArray items => items.Select(Plain).ToList(),
+        _ => node?.GetValueKind() switch
+        {
+            JsonValueKind.Number => long.Parse(node.ToJsonString(), CultureInfo.InvariantCulture),
+            JsonValueKind.True or JsonValueKind.False => (bool)node,
+            _ => (string?)node,
+        },
+    };
+}

@@ -1,0 +1,170 @@
+using System.CommandLine;
+using System.Text.Json;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric observe</c></summary>
+internal sealed class ObserveCommand(CommonOptions common)
+{
+    private const int DefaultRows = 50;
+
+    private readonly Option<string?> _since = new("--since")
+    {
+        Description = "Show the sums since this time, instead of live traffic: 10m, 02:30, 2026-05-04T03:02:01Z", HelpName = "WHEN",
+    };
+
+    private readonly Option<string?> _until = new("--until") { Description = "The end of the time range. Default: now", HelpName = "WHEN" };
+    private readonly Option<string?> _top = new("--top") { Description = "Show the top talkers, summed by these groups", HelpName = "workloads|pods|namespaces|nodes" };
+    private readonly Option<bool> _why = new("--why") { Description = "Show the events that led to the verdict of the newest matching record" };
+    private readonly Option<int?> _limit = new("--limit") { Description = $"The most rows to show. Default: {DefaultRows} in a table, all in JSON", HelpName = "N" };
+
+    private readonly Option<string?>[] _filter =
+    [
+        new("--namespace", "-n") { Description = "Only flows from or to this namespace", HelpName = "NAME" },
+        new("--pod") { Description = "Only flows from or to this pod or workload: NAME or NAMESPACE/NAME", HelpName = "NAME" },
+        new("--service") { Description = "Only flows through this Service: NAME or NAMESPACE/NAME", HelpName = "NAME" },
+        new("--address") { Description = "Only flows from or to this address or CIDR", HelpName = "ADDR" },
+        new("--port", "-p") { Description = "Only flows to this port of the target or the Service", HelpName = "N" },
+        new("--proto") { Description = "Only flows of this protocol", HelpName = "tcp|udp|sctp|icmp" },
+        new("--verdict") { Description = "Only flows with this verdict", HelpName = "allowed|denied|audit" },
+    ];
+
+    public static string[] Examples { get; } =
+    [
+        "fabric observe -n shop", "fabric observe --since 1h --top workloads", "fabric observe --since 7d --pod shop/db-0 --verdict denied --why",
+        "fabric observe --since 10m --service shop/web -o json | jq .flow.target.pod",
+    ];
+
+    public Command Make()
+    {
+        var command = new Command("observe",
+            $"Shows the cluster's connections and their verdicts, live or summed over a time range. Exit code {ExitCode.Unreachable}: a node did not answer.");
+        foreach (var option in (Option[])[_since, _until, .. _filter, _top, _why, _limit])
+            command.Add(option);
+        _top.AcceptOnlyFromAmong("workloads", "pods", "namespaces", "nodes");
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    /// <exception cref="CommandException">The text is no time.</exception>
+    public static DateTimeOffset? TimeOf(ParseResult parsed, Option<string?> option) =>
+        HistoryOptions.Bound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
+        : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option.Name} {bound} is the number of an event in one journal: give a time");
+
+    public static async Task WarnAsync(ClusterTraffic traffic)
+    {
+        WaitingLine.End();
+        foreach (var warning in traffic.Warnings(time => Words.Time(time, DateTimeOffset.UtcNow)))
+            await Console.Error.WriteLineAsync($"fabric: {warning}");
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var (filter, since, until) = (FilterIn(parsed), TimeOf(parsed, _since), TimeOf(parsed, _until));
+        if (until < since)
+            throw new CommandException(ExitCode.Usage, "the time range is empty: --until must be later than --since");
+        if (parsed.GetValue(_limit) < 1)
+            throw new CommandException(ExitCode.Usage, $"--limit {parsed.GetValue(_limit)} must be at least 1");
+        NodeName? node = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
+        using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
+        if (since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
+        {
+            await FollowAsync(parsed, (from, token) => ClusterTraffic.AskAsync(agent, node, new TrafficQuery(from, null, filter), token), cancellationToken);
+            return ExitCode.Ok;
+        }
+        var query = new TrafficQuery(since ?? (until ?? DateTimeOffset.UtcNow).AddHours(-1), until, filter);
+        var traffic = await ClusterTraffic.AskAsync(agent, node, query, cancellationToken);
+        if (parsed.GetValue(_why))
+            return await ExplainAsync(parsed, traffic, cancellationToken);
+        await using (var output = FabricCommand.Buffered())
+            Write(parsed, traffic, output);
+        await WarnAsync(traffic);
+        return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
+    }
+
+    private void Write(ParseResult parsed, ClusterTraffic traffic, TextWriter output)
+    {
+        var (isJson, records) = (common.IsJson(parsed), traffic.Records);
+        var limit = parsed.GetValue(_limit) ?? (isJson ? int.MaxValue : DefaultRows);
+        var top = parsed.GetValue(_top) is { } groups ? TrafficSummary.Of(records, GroupOf(groups)) : default;
+        if (isJson && !top.IsDefault)
+            output.Write($"{JsonSerializer.Serialize(new TopTalkers([.. top.Take(limit)], traffic.LeftOut, traffic.Losses, traffic.Silent), TopTalkersJson.Default.TopTalkers)}\n");
+        else if (isJson)
+            WriteJson(records.TakeLast(limit), output);
+        else if (records.IsEmpty)
+            output.Write("no flow record of that time matches\n");
+        else if (!top.IsDefault)
+            TrafficView.WriteTop(top.Take(limit), output);
+        else
+            TrafficView.Write(records.TakeLast(limit), parsed.GetValue(common.Verbose), DateTimeOffset.UtcNow, output);
+        if (!isJson && (top.IsDefault ? records.Length : top.Length) - limit is > 0 and var more)
+            output.Write($"and {more} {(top.IsDefault ? "earlier" : "smaller")} ones; --limit shows more\n");
+        if (!isJson && top.IsDefault && records.Any(r => r.Flow.Verdict == TrafficVerdict.Denied))
+            output.Write("--verdict denied --why shows the change that caused the newest denial\n");
+    }
+
+    private async Task FollowAsync(
+        ParseResult parsed, Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> askSince, CancellationToken cancellationToken)
+    {
+        await using var output = FabricCommand.Buffered();
+        var isFirst = true;
+        await foreach (var traffic in new LiveTraffic(askSince, TimeProvider.System).FollowAsync(cancellationToken))
+        {
+            await WarnAsync(traffic);
+            if (isFirst)
+                await Console.Error.WriteLineAsync("Showing new traffic until Ctrl-C. --since shows the past.");
+            isFirst = false;
+            if (common.IsJson(parsed))
+                WriteJson(traffic.Records, output);
+            else
+                output.Write(string.Concat(traffic.Records.Select(record => $"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n")));
+            await output.FlushAsync(cancellationToken);
+        }
+    }
+
+    private async Task<int> ExplainAsync(ParseResult parsed, ClusterTraffic traffic, CancellationToken cancellationToken)
+    {
+        await WarnAsync(traffic);
+        var record = traffic.Records.LastOrDefault()
+            ?? throw new CommandException(ExitCode.Wrong, "no flow record of that time matches: look further back with --since");
+        if (!common.IsJson(parsed))
+        {
+            await using var output = FabricCommand.Buffered();
+            output.Write($"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n\n");
+        }
+        // Its pods may be gone, so name the nodes that had them.
+        var nodes = new[] { record.Flow.Source.Node, record.Flow.Target.Node, record.Node }.OfType<NodeName>().Distinct().ToArray();
+        using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
+        var journals = await FetchedJournals.FetchAsync(agent, nodes, null, cancellationToken);
+        return await FabricCommand.InvokeAsync(
+            [.. TrafficWords.Why(record), "-o", parsed.GetValue(common.Output)!, .. journals.SelectMany(path => new[] { "--journal", path })], null);
+    }
+
+    private TrafficFilter FilterIn(ParseResult parsed)
+    {
+        try
+        {
+            return TrafficFilter.Parse(name => parsed.GetValue(_filter.Single(option => option.Name == $"--{name}")));
+        }
+        catch (TrafficFilterException e)
+        {
+            throw new CommandException(ExitCode.Usage, $"--{e.Message}", e);
+        }
+    }
+
+    private static void WriteJson(IEnumerable<TrafficRecord> records, TextWriter output)
+    {
+        foreach (var record in records)
+            output.Write($"{JsonSerializer.Serialize(record, TrafficJson.Default.TrafficRecord)}\n");
+    }
+
+    private static Func<TrafficEnd, string> GroupOf(string groups) => groups switch
+    {
+        "pods" => end => $"{end}",
+        "namespaces" => end => end.Namespace ?? $"({Names.Of(end.Kind)})",
+        "nodes" => end => end.Node?.Value ?? "(external)",
+        _ => end => end.WorkloadName,
+    };
+}

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>NetworkPolicies that allow the recorded traffic of a namespace's workloads, and isolate them against the rest.</summary>
+/// <param name="Notes">Where the policies are wider than the traffic, or leave some of it out.</param>
+internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
+{
+    /// <summary>With more external addresses on one port, the rule allows all.</summary>
+    public const int MaxAddresses = 16;
+
+    private const string NamespaceLabel = "kubernetes.io/metadata.name";
+
+    /// <param name="isAudited">Whether the policies begin in audit mode.</param>
+    public static PolicySuggestion Of(IEnumerable<TrafficRecord> records, string ns, bool isAudited)
+    {
+        var notes = new SortedSet<string>(StringComparer.Ordinal);
+        var sides = new List<Side>();
+        foreach (var flow in records.Select(r => r.Flow).Where(flow => flow.Verdict != TrafficVerdict.Denied).Distinct())
+        {
+            // Policies see a masqueraded client as its node.
+            var client = flow.TranslatedSource is { } translated ? new TrafficEnd(translated, TrafficEndKind.External) : flow.Source;
+            Side[] both = [new(flow.Source, flow.Target, PolicyDirection.Egress, flow), new(flow.Target, client, PolicyDirection.Ingress, flow)];
+            foreach (var side in both)
+            {
+                if (side.Pod.Namespace != ns)
+                    continue;
+                if (flow.Network is { } network)
+                    notes.Add($"traffic on the virtual network {network} is left out: it needs a MultiNetworkPolicy");
+                else if (side.Pod.Labels is null)
+                    notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by");
+                else
+                    sides.Add(side);
+            }
+        }
+        var names = new HashSet<string>(StringComparer.Ordinal);
+        ImmutableArray<JsonObject> policies =
+        [
+            .. sides.GroupBy(s => s.Pod.Labels!).OrderBy(workload => workload.Key, StringComparer.Ordinal)
+                .Select(workload => Policy(NameOf(workload, names), ns, workload, isAudited, notes)),
+        ];
+        return new PolicySuggestion(policies, [.. notes]);
+    }
+
+    private static string NameOf(IEnumerable<Side> workload, HashSet<string> taken)
+    {
+        var name = workload.Select(s => s.Pod.Workload!).Min(StringComparer.Ordinal)!;
+        name = $"{name[..Math.Min(name.Length, 200)].TrimEnd('-', '.')}-observed";
+        return Enumerable.Range(1, int.MaxValue - 1).Select(n => n == 1 ? name : $"{name}-{n}").First(taken.Add);
+    }
+
+    private static JsonObject Policy(string name, string ns, IGrouping<string, Side> workload, bool isAudited, SortedSet<string> notes)
+    {
+        var metadata = new JsonObject { ["name"] = name, ["namespace"] = ns };
+        if (isAudited)
+            metadata["annotations"] = new JsonObject { [Fabric.Policy.PolicyReader.Audit] = "true" };
+        var spec = new JsonObject { ["podSelector"] = Selector(workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
+        // A pod and its own node always reach each other, and so does a pod reach itself.
+        var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null) && s.Peer != s.Pod);
+        foreach (var direction in needed.GroupBy(s => s.Direction).OrderBy(d => d.Key))
+            spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, note => notes.Add($"{name}: {note}"))]);
+        return new JsonObject { ["apiVersion"] = "networking.k8s.io/v1", ["kind"] = "NetworkPolicy", ["metadata"] = metadata, ["spec"] = spec };
+    }
+
+    /// <summary>One rule for each set of ports, with all peers that use exactly these.</summary>
+    private static IEnumerable<JsonObject> Rules(Side[] sides, string ns, Action<string> note)
+    {
+        var portsOfPeers = sides.GroupBy(s => (s.Flow.Protocol, s.Flow.Port))
+            .SelectMany(port => PeersOf([.. port], note).Select(peer => (Peer: peer, Port: port.Key))).GroupBy(p => p.Peer, p => p.Port)
+            .Select(peer => (Peer: peer.Key, Ports: peer.Any(p => p.Port == 0) ? [] : peer.Order().ToArray()));
+        foreach (var rule in portsOfPeers.GroupBy(p => string.Join(' ', p.Ports)).OrderBy(rule => rule.Key, StringComparer.Ordinal))
+        {
+            var peers = rule.Select(p => p.Peer).OrderBy(peer => $"{peer}", StringComparer.Ordinal).Select(peer => peer.ToJson(ns));
+            var json = new JsonObject { [sides[0].Direction == PolicyDirection.Ingress ? "from" : "to"] = new JsonArray([.. peers]) };
+            if (rule.First().Ports is { Length: > 0 } ports)
+                json["ports"] = new JsonArray([.. ports.Select(p => new JsonObject { ["protocol"] = ProtocolOf(p.Protocol), ["port"] = (int)p.Port })]);
+            else
+                note("a rule has no ports, because its peers used ICMP or another protocol that a NetworkPolicy can't name");
+            yield return json;
+        }
+    }
+
+    private static IEnumerable<Peer> PeersOf(Side[] sides, Action<string> note)
+    {
+        foreach (var pod in sides.Select(s => s.Peer).Where(end => end.Kind == TrafficEndKind.Pod))
+        {
+            if (pod.Namespace is null)
+                note($"the name of the pod at {pod.Address} is not known, so it is not allowed");
+            else if (pod.Labels is null)
+                note($"{pod.WorkloadName} has no label, so its whole namespace is allowed");
+        }
+        var pods = sides.Select(s => s.Peer).Where(end => end.Namespace is not null).Select(end => new Peer(end.Namespace, end.Labels, null));
+        var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
+        var isOpen = addresses.Length > MaxAddresses || addresses.Any(address => address.Bits == 0);
+        if (isOpen)
+            note($"{sides[0].Flow.PortName} is open to all addresses, because more than {MaxAddresses} used it");
+        return pods.Concat(addresses.Select(address => new Peer(null, null, new Cidr(address, isOpen ? 0 : address.Width)))).Distinct();
+    }
+
+    private static string ProtocolOf(byte protocol) => protocol switch { PolicyPort.Tcp => "TCP", PolicyPort.Udp => "UDP", _ => "SCTP" };
+
+    private static JsonObject Selector(string labels) => new()
+    {
+        ["matchLabels"] = new JsonObject(labels.Split(',').Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[^1]))),
+    };
+
+    /// <summary>A flow as one of its pods sees it.</summary>
+    private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow);
+
+    private sealed record Peer(string? Namespace, string? Labels, Cidr? Block)
+    {
+        public JsonObject ToJson(string ownNamespace)
+        {
+            if (Block is { } block)
+                return new JsonObject { ["ipBlock"] = new JsonObject { ["cidr"] = $"{block}" } };
+            var json = new JsonObject();
+            if (Namespace != ownNamespace || Labels is null)
+                json["namespaceSelector"] = Selector($"{NamespaceLabel}={Namespace}");
+            if (Labels is not null)
+                json["podSelector"] = Selector(Labels);
+            return json;
+        }
+    }
+}

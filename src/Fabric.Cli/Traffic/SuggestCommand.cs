@@ -1,0 +1,51 @@
+using System.CommandLine;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric policy suggest -n NAMESPACE</c></summary>
+internal sealed class SuggestCommand(CommonOptions common)
+{
+    private readonly Option<string> _namespace = new("--namespace", "-n")
+    {
+        Description = "The namespace whose workloads get policies", HelpName = "NAME", DefaultValueFactory = _ => "default",
+    };
+
+    private readonly Option<string?> _since = new("--since")
+    {
+        Description = "Allow the traffic since this time: 1d, 02:30, 2026-05-04T03:02:01Z", HelpName = "WHEN", DefaultValueFactory = _ => "7d",
+    };
+
+    private readonly Option<bool> _audit = new("--audit") { Description = "Put the policies into audit mode, so that they drop nothing yet" };
+
+    public static string[] Examples { get; } =
+        ["fabric policy suggest -n shop >policies.yaml", "fabric policy suggest -n shop | fabric policy test -f -", "fabric policy suggest -n shop --audit | kubectl apply -f -"];
+
+    public Command Make()
+    {
+        var command = new Command("suggest", "Writes NetworkPolicies that allow a namespace's recorded traffic and nothing else. It changes nothing.")
+        {
+            _namespace, _since, _audit,
+        };
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var ns = parsed.GetValue(_namespace)!;
+        var query = new TrafficQuery(ObserveCommand.TimeOf(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
+            { Limit = TrafficQuery.MaxLimit };
+        using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
+        var traffic = await ClusterTraffic.AskAsync(agent, null, query, cancellationToken);
+        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit));
+        await ObserveCommand.WarnAsync(traffic);
+        foreach (var note in suggestion.Notes)
+            await Console.Error.WriteLineAsync($"fabric: {note}");
+        if (suggestion.Policies.IsEmpty)
+            throw new CommandException(ExitCode.Wrong, $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
+        await using var output = FabricCommand.Buffered();
+        output.Write(ManifestText.Of(suggestion.Policies, common.IsJson(parsed)));
+        return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
+    }
+}

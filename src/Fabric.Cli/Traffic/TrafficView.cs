@@ -1,0 +1,49 @@
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Flow records as tables.</summary>
+internal static class TrafficView
+{
+    public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextWriter output)
+    {
+        string[] more = isVerbose ? ["FIRST", "FROM", "TO", "EGRESS IP", "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
+        // The reason comes last: a terminal may cut it.
+        var table = new Table(["LAST", "SOURCE", "TARGET", "SERVICE", "PORT", "CONNECTIONS", "BYTES", .. more, "VERDICT", "BECAUSE"]);
+        foreach (var r in records)
+        {
+            var f = r.Flow;
+            string?[] details = !isVerbose ? [] :
+            [
+                Words.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.EgressIp?.ToString(), f.Network?.Value,
+                r.Counts.TotalPackets == 0 ? null : TrafficWords.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
+            ];
+            table.Add([Words.Time(r.Last, now), $"{f.Source}", $"{f.Target}", f.Service?.ToString(), PortOf(f), TrafficWords.Connections(r.Counts),
+                TrafficWords.Bytes(r.Counts), .. details, TrafficWords.Verdict(f), f.Decisive?.Reason]);
+        }
+        table.Write(output, Terminal.Columns(isVerbose));
+    }
+
+    /// <summary>One line for a stream, in which columns can't be aligned.</summary>
+    public static string Line(TrafficRecord r, DateTimeOffset now) => string.Join("  ", new[]
+    {
+        Words.Time(r.Last, now), TrafficWords.Verdict(r.Flow).PadRight(7),
+        $"{r.Flow.Source} → {(r.Flow.Service is { } service ? $"Service {service} → " : "")}{r.Flow.Target} {PortOf(r.Flow)}",
+        r.Counts.Connections > 0 ? $"{r.Counts.Connections} new" : null, TrafficWords.Bytes(r.Counts), r.Flow.Decisive?.Reason,
+    }.OfType<string>());
+
+    public static void WriteTop(IEnumerable<TrafficSummary> top, TextWriter output)
+    {
+        var table = new Table("SOURCE", "TARGET", "SERVICE", "PORTS", "CONNECTIONS", "DENIED", "PACKETS", "BYTES");
+        foreach (var s in top)
+        {
+            table.Add(s.Source, s.Target, s.Service, s.Ports.Length > 4 ? $"{s.Ports.Length} ports" : Words.List(s.Ports), TrafficWords.Connections(s.Counts),
+                TrafficWords.Number(s.Denied), s.Counts.TotalPackets == 0 ? null : TrafficWords.Number(s.Counts.TotalPackets), TrafficWords.Bytes(s.Counts));
+        }
+        table.Write(output);
+    }
+
+    /// <summary>A pod pair has a record for each family, which only this tells apart.</summary>
+    private static string PortOf(TrafficFlow flow) => flow.Source.Address.IsV6 ? $"{flow.PortName} (IPv6)" : flow.PortName;
+}

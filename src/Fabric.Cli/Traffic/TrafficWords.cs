@@ -1,0 +1,47 @@
+using System.Globalization;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>How the command and the web UI word flow records.</summary>
+internal static class TrafficWords
+{
+    /// <summary>The journal's default retention: the change that caused a verdict may be much older than the connection.</summary>
+    private static readonly TimeSpan s_lookBack = TimeSpan.FromDays(7);
+
+    /// <summary><c>3</c>, <c>3, 2 open</c> or <c>2 open</c>.</summary>
+    public static string Connections(TrafficCounts counts) => counts switch
+    {
+        { Open: 0 } => Number(counts.Connections),
+        { Connections: 0 } => $"{Number(counts.Open)} open",
+        _ => $"{Number(counts.Connections)}, {Number(counts.Open)} open",
+    };
+
+    /// <returns>Null where the datapath counts none.</returns>
+    public static string? Bytes(TrafficCounts counts) => counts.TotalPackets == 0 ? null : Words.Bytes(counts.TotalBytes);
+
+    public static string Number(long count) => count.ToString(CultureInfo.InvariantCulture);
+
+    public static string Verdict(TrafficFlow flow) => flow.Verdict == TrafficVerdict.Allowed ? "allowed" : Names.Of(flow.Verdict).ToUpperInvariant();
+
+    /// <summary>Source and target as <c>fabric why</c> takes them.</summary>
+    public static (string Source, string Target) Ends(TrafficFlow flow)
+    {
+        // Only addresses choose the family and the network.
+        var isByAddress = flow.Source.Address.IsV6 || flow.Network is not null;
+        return (Of(flow.Source), Of(flow.Target));
+
+        string Of(TrafficEnd end) => isByAddress || end.Pod is null ? $"{end.Address}" : $"{end}";
+    }
+
+    /// <summary>The arguments of the <c>fabric why</c> that explains a record's verdict at its own time.</summary>
+    public static string[] Why(TrafficRecord record)
+    {
+        var (flow, (source, target)) = (record.Flow, Ends(record.Flow));
+        return
+        [
+            "why", source, target, "--proto", flow.ProtocolName, .. flow.Port == 0 ? [] : new[] { "--port", Number(flow.Port) },
+            "--since", Rfc3339TimeConverter.Text(record.Last - s_lookBack), "--until", Rfc3339TimeConverter.Text(record.Last),
+        ];
+    }
+}
