@@ -6,7 +6,8 @@ using Fabric.Ui.Journals;
 using Fabric.Ui.Layout;
 using Fabric.Ui.Map;
 using Fabric.Ui.State;
-using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 
 namespace Fabric.Ui.Hosting;
 
@@ -88,9 +89,10 @@ internal static class PageServer
         builder.Services.Configure<Microsoft.Extensions.Logging.Console.ConsoleLoggerOptions>(o => o.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddRouting();
         builder.Services.AddRazorComponents().AddInteractiveServerComponents();
-        // Keys in a file would outlive the page, and open it to nobody.
-        builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider();
+        // ASP.NET creates a key at its start, by default in the user's home folder. No key is needed after this process.
+        builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
         builder.Services.AddSingleton(source).AddSingleton<ClusterPast>().AddSingleton<Ribbon.Timeline>()
+            .AddSingleton<Ribbon.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
             .AddSingleton<Conversations>().AddSingleton<MapReader>().AddScoped<ViewState>();
         var app = builder.Build();
         app.UseRouting();

@@ -52,8 +52,15 @@ internal sealed class ClusterPast(JournalSource journals)
     public async Task PrepareAsync(CancellationToken cancellationToken)
     {
         foreach (var node in await NodesAsync(cancellationToken))
-            await node.PrepareAsync(cancellationToken);
+            await InTurnAsync(() => node.PrepareAsync(cancellationToken), cancellationToken);
     }
+
+    /// <summary>Reads a journal after the reads that were asked for earlier.</summary>
+    public Task InTurnAsync(Func<Task> read, CancellationToken cancellationToken) => InTurnAsync(async () =>
+    {
+        await read();
+        return true;
+    }, cancellationToken);
 
     private async Task<T> InTurnAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken)
     {

@@ -15,8 +15,8 @@ namespace Fabric.Ui.Journals;
 /// <param name="earlier">The same node when its journal was shorter: its states stay true.</param>
 internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond> seconds, NodePast? earlier = null)
 {
-    /// <summary>Events between two states that are kept. Folding half as many takes about a millisecond.</summary>
-    private const int Step = 512;
+    /// <summary>Events between two states that are kept.</summary>
+    private const int Step = 256;
 
     /// <summary>An agent saves a snapshot after so many events.</summary>
     private const int Far = 10_000;
@@ -24,6 +24,9 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
     private readonly SortedList<long, NodeState> _kept = earlier is null ? [] : earlier.Kept();
     private readonly SemaphoreSlim _turn = new(1);
     private readonly long[] _firstFrom = FirstFrom(seconds);
+
+    /// <summary>Several views ask for the same moment.</summary>
+    private (long Ordering, NodeState? State) _last;
 
     public NodeJournal Journal => journal;
 
@@ -37,7 +40,7 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
     /// <summary>Folds the whole journal once, and keeps what later questions begin with.</summary>
     public async Task PrepareAsync(CancellationToken cancellationToken)
     {
-        var horizon = journal.History.Horizon;
+        var (horizon, due) = (journal.History.Horizon, 0L);
         try
         {
             // A journal that has lost its beginning is known from a snapshot on, and questions begin at the snapshots.
@@ -47,6 +50,15 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
         catch (JournalException e)
         {
             Fault = e.Message;
+        }
+
+        void Keep(NodeState state)
+        {
+            if (state.Ordering < due)
+                return;
+            due = state.Ordering + Step;
+            lock (_kept)
+                _kept[state.Ordering] = state;
         }
     }
 
@@ -78,8 +90,9 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
     {
         if (await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Horizon.FirstOrdering)
             return null;
-        return await NodePlaces.AtAsync(journal.History, moment.Ordering, Nearest(moment.Ordering), null, cancellationToken) is { Agent: not null } state
-            ? new PastState(moment, state, null) : null;
+        if (_last.Ordering != moment.Ordering)
+            _last = (moment.Ordering, await NodePlaces.AtAsync(journal.History, moment.Ordering, Nearest(moment.Ordering), null, cancellationToken));
+        return _last.State is { Agent: not null } state ? new PastState(moment, state, null) : null;
     }
 
     private async Task<Moment?> MomentAsync(DateTimeOffset? at, CancellationToken cancellationToken)
@@ -124,15 +137,6 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
             }
             // A snapshot may be nearer than a state that another question has left.
             return low > 0 && ordering - _kept.Keys[low - 1] < Far ? _kept.Values[low - 1] : null;
-        }
-    }
-
-    private void Keep(NodeState state)
-    {
-        lock (_kept)
-        {
-            if (Nearest(state.Ordering) is not { } last || state.Ordering - last.Ordering >= Step)
-                _kept[state.Ordering] = state;
         }
     }
 

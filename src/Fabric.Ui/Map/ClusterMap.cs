@@ -6,7 +6,7 @@ namespace Fabric.Ui.Map;
 /// <param name="Talks">Null while they are still being judged.</param>
 public sealed record ClusterMap(DateTimeOffset At, ImmutableArray<MapNode> Nodes, ImmutableArray<Talk>? Talks)
 {
-    /// <summary>Whether anybody remembers connections: agents do if they follow policies.</summary>
+    /// <summary>Whether any node has recorded connections.</summary>
     public bool AreTalksKnown { get; init; } = true;
 
     /// <summary>Whether only the nodes' names are known yet.</summary>

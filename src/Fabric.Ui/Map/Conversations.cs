@@ -3,20 +3,21 @@ using System.Diagnostics;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Journals;
+using Fabric.Ui.Traffic;
 
 namespace Fabric.Ui.Map;
 
 /// <summary>Who has talked with whom in the last day, as the agents remember it, with the pods' names. Any thread.</summary>
-internal sealed class Conversations(JournalSource journals)
+internal sealed class Conversations(JournalSource journals, TrafficSource traffic)
 {
-    /// <summary>The agents look every 20 seconds.</summary>
+    /// <summary>A day of all nodes is too much to read for each moment of a drag.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(20);
 
     private readonly SemaphoreSlim _turn = new(1);
     private ImmutableArray<Talk> _known = [];
     private long _since;
 
-    /// <summary>Whether anybody remembers connections, as far as was asked: agents do if they follow policies.</summary>
+    /// <summary>Whether any node had recorded connections at the last read.</summary>
     public bool AreKnown { get; private set; } = true;
 
     /// <summary>All of them, none judged yet.</summary>
@@ -27,9 +28,11 @@ internal sealed class Conversations(JournalSource journals)
         {
             if (_since != 0 && (!journals.IsLive || Stopwatch.GetElapsedTime(_since) < Fresh))
                 return _known;
-            var answers = await journals.ConnectionsAsync(cancellationToken);
+            var records = (await traffic.BeforeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken)).Records;
+            // Support bundles, and agents without flow records, have the connections that policy tests use.
+            var answers = records.IsEmpty ? await journals.ConnectionsAsync(cancellationToken) : [];
             _since = Stopwatch.GetTimestamp();
-            (_known, AreKnown) = (Named(answers), !answers.IsEmpty);
+            (_known, AreKnown) = (records.IsEmpty ? Named(answers) : Of(records), !records.IsEmpty || !answers.IsEmpty);
             return _known;
         }
         finally
@@ -37,6 +40,19 @@ internal sealed class Conversations(JournalSource journals)
             _turn.Release();
         }
     }
+
+    private static ImmutableArray<Talk> Of(ImmutableArray<TrafficRecord> records) =>
+    [
+        .. from record in records
+           let flow = record.Flow
+           // Policies don't apply between a pod and its own node.
+           where flow.Source.Node != flow.Target.Node || (flow.Source.Kind, flow.Target.Kind) is (TrafficEndKind.Pod, TrafficEndKind.Pod)
+           let connection = new PolicyConnection(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
+           group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into same
+           select new Talk(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last), null),
+    ];
+
+    private static string NameOf(TrafficEnd end) => end.Pod is null ? $"{end.Address}" : $"{end}";
 
     private static ImmutableArray<Talk> Named(ImmutableArray<ConnectionsAnswer> answers)
     {

@@ -7,6 +7,9 @@ namespace Fabric.Ui.Map;
 /// <param name="Trouble">What is wrong with it, in a few words; null: nothing.</param>
 public sealed record MapGroup(Selection Id, ImmutableArray<MapPod> Pods, string Note, string? Trouble)
 {
+    /// <summary>For a node, its paths to the other nodes.</summary>
+    public string Paths { get; init; } = "";
+
     public static ImmutableArray<MapGroup> Of(ClusterMap map, bool byNamespace) => byNamespace
         ?
         [
@@ -16,7 +19,7 @@ public sealed record MapGroup(Selection Id, ImmutableArray<MapPod> Pods, string 
                orderby ns.Key
                select new MapGroup(new Selection(Selection.Namespace, ns.Key.Length > 0 ? ns.Key : "(none)"), [.. ns], Count(ns.Count(), "pod"), null),
         ]
-        : [.. map.Nodes.Select(n => new MapGroup(new Selection(Selection.Node, n.Node.Value), n.Pods, NoteOf(n), n.Trouble))];
+        : [.. map.Nodes.Select(n => new MapGroup(new Selection(Selection.Node, n.Node.Value), n.Pods, NoteOf(n), n.Trouble) { Paths = n.Paths })];
 
     /// <summary>3 pods</summary>
     public static string Count(int number, string of) => $"{number:n0} {of}{(number == 1 ? "" : "s")}";

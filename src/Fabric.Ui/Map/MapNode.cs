@@ -15,6 +15,12 @@ public sealed record MapNode(NodeName Node, string? State, bool IsKnown, Immutab
     /// <summary>Why its journal can't be read; null: it can.</summary>
     public string? Fault { get; init; }
 
+    /// <summary>How many of its peers it reaches without a tunnel.</summary>
+    public int Direct { get; init; }
+
+    /// <summary>Its paths to other nodes: <c>2 direct, 1 tunnel</c>.</summary>
+    public string Paths => string.Join(", ", new[] { Direct > 0 ? $"{Direct} direct" : null, Tunnels > Direct ? MapGroup.Count(Tunnels - Direct, "tunnel") : null }.OfType<string>());
+
     /// <summary>What is wrong with it, in a few words; null: nothing.</summary>
     public string? Trouble => Fault is not null ? "damaged journal" : State is not (null or "up") ? State
         : !Unconnected.IsEmpty ? $"no tunnel to {string.Join(", ", Unconnected.Take(3))}{(Unconnected.Length > 3 ? $" and {Unconnected.Length - 3} more" : "")}"

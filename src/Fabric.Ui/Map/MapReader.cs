@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
@@ -59,7 +60,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
         return judged.ToImmutable();
     }
 
-    private static async Task<ImmutableArray<MapNode>> PlaceAsync(
+    public static async Task<ImmutableArray<MapNode>> PlaceAsync(
         ImmutableArray<(NodePast Node, PastState? State)> nodes, CancellationToken cancellationToken)
     {
         var known = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
@@ -76,7 +77,10 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
                 return new MapNode(node, state, false, [], 0, []) { Fault = nodes.FirstOrDefault(n => n.Node.Node == node).Node?.Fault };
             var ports = PortAnswers.Ports(new StateAt(own.Hlc.Time, node, own), s_noTimes);
             return new MapNode(node, state, true, [.. MapPod.Of(ports)], own.Tunnels.Count,
-                own.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !own.Tunnels.ContainsKey(other))]);
+                own.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !own.Tunnels.ContainsKey(other))])
+            {
+                Direct = own.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => own.Routing.IsDirect(peer.Peer, cidr))),
+            };
         }
     }
 

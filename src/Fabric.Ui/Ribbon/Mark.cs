@@ -13,6 +13,9 @@ public enum MarkKind
 
     /// <summary>A policy was applied, changed or deleted.</summary>
     Policy,
+
+    /// <summary>Policies denied connections in this minute.</summary>
+    Denial,
 }
 
 /// <summary>An event that people look for.</summary>
@@ -21,5 +24,5 @@ public enum MarkKind
 public sealed record Mark(DateTimeOffset Time, MarkKind Kind, NodeName Node, long Ordering, string Text)
 {
     /// <summary>The kind's own sign in text.</summary>
-    public char Sign => Kind switch { MarkKind.Fault => '✗', MarkKind.Restart => '▲', MarkKind.Policy => '◆' };
+    public char Sign => Kind switch { MarkKind.Fault => '✗', MarkKind.Restart => '▲', MarkKind.Policy => '◆', MarkKind.Denial => '⊘' };
 }

@@ -7,12 +7,13 @@ namespace Fabric.Ui.Ribbon;
 
 /// <summary>The whole cluster's past in numbers: how much happened in each second, and the events that people look for.</summary>
 /// <remarks>It is made once for all who look, and only goes on from there when journals have grown. Any thread.</remarks>
-internal sealed class Timeline(ClusterPast past)
+internal sealed class Timeline(ClusterPast past, DenialMarks denials)
 {
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Dictionary<NodeName, (long Through, ImmutableArray<Mark> Marks)> _marks = [];
     private Whole _whole = new([], []);
     private ImmutableArray<NodePast> _of = [];
+    private ImmutableArray<Mark> _denied = [];
 
     /// <param name="Seconds">Only those in which something happened, oldest first.</param>
     /// <param name="Marks">Oldest first.</param>
@@ -30,15 +31,16 @@ internal sealed class Timeline(ClusterPast past)
     {
         var nodes = await past.NodesAsync(cancellationToken);
         if (_of != nodes)
-            counted?.Invoke(new Whole(Sum(nodes), _whole.Marks));
+            counted?.Invoke(new Whole(Sum(nodes, _denied), _whole.Marks));
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            if (_of == nodes)
+            var denied = await denials.ReadAsync(cancellationToken);
+            if (_of == nodes && _denied == denied)
                 return _whole;
-            await Task.WhenAll(nodes.Except(_of).Select(n => Task.Run(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
-            _whole = new Whole(Sum(nodes), [.. _marks.Values.SelectMany(m => m.Marks).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
-            _of = nodes;
+            await Task.WhenAll(nodes.Except(_of).Select(n => past.InTurnAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
+            _whole = new Whole(Sum(nodes, denied), [.. _marks.Values.SelectMany(m => m.Marks).Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
+            (_of, _denied) = (nodes, denied);
             return _whole;
         }
         finally
@@ -64,9 +66,10 @@ internal sealed class Timeline(ClusterPast past)
         }
     }
 
-    private static ImmutableArray<BusySecond> Sum(ImmutableArray<NodePast> nodes)
+    private static ImmutableArray<BusySecond> Sum(ImmutableArray<NodePast> nodes, ImmutableArray<Mark> denied)
     {
-        var all = new Dictionary<long, int>();
+        // A denial is no event, but the timeline must reach it and not fold it away.
+        var all = denied.Select(mark => mark.Time.ToUnixTimeSeconds() + 1).Distinct().ToDictionary(end => end, _ => 0);
         foreach (var second in nodes.SelectMany(n => n.Seconds))
             all[second.End] = all.GetValueOrDefault(second.End) + second.Events;
         return [.. all.Select(s => new BusySecond(s.Key, s.Value)).OrderBy(s => s.End)];

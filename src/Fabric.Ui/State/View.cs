@@ -13,6 +13,7 @@ public abstract class View : ComponentBase, IDisposable
 {
     private readonly SemaphoreSlim _turn = new(1);
     private CancellationTokenSource? _loading;
+    private Timer? _refresh;
 
     [Inject]
     public required ViewState State { get; init; }
@@ -26,6 +27,9 @@ public abstract class View : ComponentBase, IDisposable
     /// <summary>Whether an answer is on its way.</summary>
     protected bool IsLoading { get; private set; }
 
+    /// <summary>For a view of something that changes without an event in a journal: how often it loads again while it shows the present.</summary>
+    protected virtual TimeSpan? RefreshEvery => null;
+
     /// <summary>Computes what is shown from <see cref="State"/> and the journals.</summary>
     protected abstract Task LoadAsync(CancellationToken cancellationToken);
 
@@ -33,6 +37,8 @@ public abstract class View : ComponentBase, IDisposable
     {
         State.Changed += Reload;
         Journals.Renewed += Reload;
+        if (Journals.IsLive && RefreshEvery is { } every)
+            _refresh = new Timer(state => _ = InvokeAsync(() => State.At is null && !IsLoading ? ReloadAsync() : Task.CompletedTask), null, every, every);
         return ReloadAsync();
     }
 
@@ -40,6 +46,7 @@ public abstract class View : ComponentBase, IDisposable
     {
         State.Changed -= Reload;
         Journals.Renewed -= Reload;
+        _refresh?.Dispose();
         _loading?.Cancel();
         Dispose(true);
         GC.SuppressFinalize(this);

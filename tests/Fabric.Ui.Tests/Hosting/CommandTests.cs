@@ -24,7 +24,9 @@ public sealed class CommandTests : IDisposable
         await EndAsync(command);
 
         Assert.Contains("_framework/start.js", page, StringComparison.Ordinal);
-        Assert.Empty(_folder.GetDirectories("fabric-*"));
+        Assert.Equal("The link works once. Ctrl-C stops the web UI.\n", await command.StandardError.ReadToEndAsync());
+        // It is the home folder too.
+        Assert.Empty(_folder.GetDirectories());
     }
 
     [Fact]
@@ -85,7 +87,7 @@ public sealed class CommandTests : IDisposable
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
         };
-        start.Environment["TMPDIR"] = _folder.FullName;
+        start.Environment["TMPDIR"] = start.Environment["HOME"] = _folder.FullName;
         start.Environment["PATH"] = $"{_folder.FullName}:{start.Environment["PATH"]}";
         start.Environment.Remove("FABRIC_JOURNAL");
         return Process.Start(start)!;

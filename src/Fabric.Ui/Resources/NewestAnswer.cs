@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Ui.Journals;
+
+namespace Fabric.Ui.Resources;
+
+/// <summary>Answers a question about the whole cluster from one node's journal.</summary>
+internal static class NewestAnswer
+{
+    private const int MaxTried = 3;
+
+    /// <summary>Tries the nodes with the newest events, because their agents were running.</summary>
+    /// <returns>Null if their journals have no answer.</returns>
+    public static async Task<T?> AskAsync<T>(
+        ImmutableArray<(NodePast Node, PastState? State)> nodes, DateTimeOffset? at, Func<PastAnswers, Task<T>> ask, CancellationToken cancellationToken)
+        where T : class
+    {
+        foreach (var (node, _) in nodes.Where(n => n.State is not null).OrderByDescending(n => n.State!.State.Hlc).Take(MaxTried))
+        {
+            try
+            {
+                return await ask(await PastAnswers.AtAsync(node.Journal.History, at is null ? null : new EventBound(null, at), cancellationToken));
+            }
+            catch (HistoryException)
+            {
+                // The feature is off on this node, or its journal does not reach back so far.
+            }
+        }
+        return null;
+    }
+}

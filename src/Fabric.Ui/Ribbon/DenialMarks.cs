@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Fabric.Messages;
+using Fabric.Ui.Journals;
+using Fabric.Ui.Map;
+using Fabric.Ui.Traffic;
+
+namespace Fabric.Ui.Ribbon;
+
+/// <summary>A mark for each minute in which policies denied connections. One caller at a time.</summary>
+internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
+{
+    private ImmutableArray<Mark> _marks = [];
+    private long? _read;
+
+    /// <returns>The same array as long as the marks stay the same.</returns>
+    public async Task<ImmutableArray<Mark>> ReadAsync(CancellationToken cancellationToken)
+    {
+        if (_read is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshEvery / 2))
+            return _marks;
+        var since = journals.Nodes.Min(n => n.History.Horizon.FirstTime!.Value);
+        var denials = (await traffic.ReadAsync(new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, HasDenials = true }, cancellationToken)).Denials;
+        ImmutableArray<Mark> marks =
+        [
+            .. from denial in denials
+               group denial by denial.Minute.Last.UtcTicks / TimeSpan.TicksPerMinute into minute
+               let count = (int)Math.Clamp(minute.Sum(d => d.Minute.Connections), 1, int.MaxValue)
+               select new Mark(minute.Max(d => d.Minute.Last), MarkKind.Denial, minute.MaxBy(d => d.Minute.Connections).Node, 0,
+                   $"{MapGroup.Count(count, "connection")} denied"),
+        ];
+        _read = Stopwatch.GetTimestamp();
+        return marks.SequenceEqual(_marks) ? _marks : _marks = marks;
+    }
+}

@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Ui.Traffic;
+
+/// <summary>A workload, a Service, a namespace, a node or the outside, as a box of the traffic map.</summary>
+/// <param name="Filter">Selects its flows.</param>
+public sealed record TrafficVertex(string Name, string Kind, TrafficFilter Filter)
+{
+    public const string Service = "Service", Namespace = "namespace";
+}
+
+/// <param name="Filter">Selects at least its flows.</param>
+public sealed record TrafficEdge(
+    TrafficVertex From, TrafficVertex To, TrafficVerdict Verdict, TrafficCounts Counts, ImmutableArray<string> Ports, TrafficFilter Filter);
+
+/// <summary>The traffic between workloads and Services. If these are too many for one picture, it is the traffic between namespaces.</summary>
+/// <param name="LeftOut">Smaller edges that are not drawn.</param>
+public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut, bool IsOfNamespaces)
+{
+    private const int MaxVertices = 36, MaxEdges = 60;
+
+    /// <summary>So many external addresses get boxes of their own.</summary>
+    private const int MaxExternal = 3;
+
+    /// <param name="isOneNamespace">True if the user has chosen a namespace, whose workloads are then shown in any case.</param>
+    public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool isOneNamespace)
+    {
+        // The kubelet's probes would join each node to each workload.
+        var shown = records.Where(r => r.Flow is not { Source.Kind: TrafficEndKind.Node, Service: null } || r.Flow.Source.Node != r.Flow.Target.Node).ToArray();
+        var isFew = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e.Kind == TrafficEndKind.External).DistinctBy(e => e.Address)
+            .Count() <= MaxExternal;
+        var edges = EdgesOf(shown, end => Workload(end, isFew), hasServices: true);
+        var isOfNamespaces = !isOneNamespace && edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices;
+        if (isOfNamespaces)
+            edges = EdgesOf(shown, Namespace, hasServices: false);
+        return new TrafficGraph([.. edges.Take(MaxEdges)], Math.Max(0, edges.Length - MaxEdges), isOfNamespaces);
+    }
+
+    private static TrafficEdge[] EdgesOf(TrafficRecord[] records, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices) =>
+    [
+        .. from record in records
+           from hop in Hops(record.Flow, vertexOf, hasServices)
+           where hasServices || hop.From != hop.To || record.Flow.Verdict != TrafficVerdict.Allowed
+           group (record.Counts, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into same
+           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.And(r.Counts))
+           orderby same.Key.Verdict descending, counts.TotalBytes descending, counts.Connections descending, same.Key.From.Name, same.Key.To.Name
+           select new TrafficEdge(same.Key.From, same.Key.To, same.Key.Verdict, counts, [.. same.Select(r => r.Port).Distinct().Order(StringComparer.Ordinal)],
+               FilterOf(same.Key.From, same.Key.To) with { Verdict = same.Key.Verdict }),
+    ];
+
+    private static (TrafficVertex From, TrafficVertex To, string Port)[] Hops(TrafficFlow flow, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices)
+    {
+        var (source, target) = (vertexOf(flow.Source), vertexOf(flow.Target));
+        // A denial is between the two workloads, whichever way the client took.
+        if (!hasServices || flow.Service is not { } service || flow.Verdict != TrafficVerdict.Allowed)
+            return [(source, target, flow.PortName)];
+        var between = new TrafficVertex($"{service}", TrafficVertex.Service,
+            service.Name is null ? At(service.Address!.Value) : new TrafficFilter { Service = service.Name });
+        return [(source, between, (flow with { Port = service.Port }).PortName), (between, target, flow.PortName)];
+    }
+
+    private static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with
+    {
+        Namespace = to.Filter.Namespace ?? from.Filter.Namespace, Pod = from.Filter.Pod ?? to.Filter.Pod,
+        Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address,
+    };
+
+    private static TrafficVertex Workload(TrafficEnd end, bool namesExternal) => end switch
+    {
+        { Workload: not null } => new(end.WorkloadName, "workload", new TrafficFilter { Pod = end.WorkloadName }),
+        { Kind: TrafficEndKind.Pod } => new($"{end.Address}", "pod", At(end.Address)),
+        { Kind: TrafficEndKind.External } when namesExternal => new($"{end}", "external", At(end.Address)),
+        _ => Namespace(end),
+    };
+
+    private static TrafficVertex Namespace(TrafficEnd end) => end switch
+    {
+        { Namespace: { } ns } => new(ns, TrafficVertex.Namespace, new TrafficFilter { Namespace = ns }),
+        { Kind: TrafficEndKind.Node } => new("nodes", "host network", TrafficFilter.All),
+        { Kind: TrafficEndKind.Pod } => new("other pods", "not named", TrafficFilter.All),
+        _ => new("outside", "external", TrafficFilter.All),
+    };
+
+    private static TrafficFilter At(IpAddress address) => new() { Address = new Cidr(address, address.Width) };
+}

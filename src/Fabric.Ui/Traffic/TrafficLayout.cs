@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace Fabric.Ui.Traffic;
+
+/// <summary>Places a traffic graph in columns, clients on the left. An edge across columns gets a lane in each, so that it crosses no box.</summary>
+public sealed class TrafficLayout
+{
+    public const int BoxWidth = 132, BoxHeight = 36;
+
+    private const int MinWidth = 960, MinGap = 74, MaxGap = 220, BoxRow = BoxHeight + 16, LaneRow = 24, Margin = 22;
+
+    private readonly Dictionary<TrafficVertex, Slot> _slots = [];
+
+    public TrafficLayout(TrafficGraph graph)
+    {
+        var columnOf = Columns(graph.Edges);
+        foreach (var (vertex, column) in columnOf.OrderBy(v => v.Key.Name, StringComparer.Ordinal))
+            _slots[vertex] = new Slot(column, BoxRow);
+        var routes = graph.Edges.Select(RouteOf).ToArray();
+        var columns = _slots.Values.Concat(routes.SelectMany(route => route)).Distinct()
+            .GroupBy(s => s.Column).OrderBy(c => c.Key).Select(c => c.ToList()).ToArray();
+        var gap = Math.Clamp((MinWidth - columns.Length * BoxWidth) / Math.Max(1, columns.Length - 1), MinGap, MaxGap);
+        (Width, Height) = (Math.Max(MinWidth, columns.Length * (BoxWidth + gap) - gap), columns.Max(c => c.Sum(s => s.Height)) + Margin);
+        Order(columns, routes, gap);
+        Boxes = [.. _slots.Select(s => new Box(s.Key, s.Value.X, s.Value.Y - BoxHeight / 2))];
+        Lines = [.. graph.Edges.Zip(routes, (edge, route) => Draw(edge, route, graph.Edges))];
+    }
+
+    public sealed record Box(TrafficVertex Vertex, int X, int Y);
+
+    /// <param name="X">The place of its label.</param>
+    public sealed record Line(TrafficEdge Edge, string Path, int X, int Y);
+
+    public int Width { get; }
+
+    public int Height { get; }
+
+    public ImmutableArray<Box> Boxes { get; }
+
+    public ImmutableArray<Line> Lines { get; }
+
+    /// <summary>The longest path from a client, where an edge that closes a cycle does not count.</summary>
+    private static Dictionary<TrafficVertex, int> Columns(ImmutableArray<TrafficEdge> edges)
+    {
+        var callers = edges.ToLookup(e => e.To, e => e.From);
+        var (columns, visiting) = (new Dictionary<TrafficVertex, int>(), new HashSet<TrafficVertex>());
+        foreach (var vertex in edges.SelectMany(e => new[] { e.To, e.From }))
+            ColumnOf(vertex);
+        return columns;
+
+        int ColumnOf(TrafficVertex vertex)
+        {
+            if (columns.TryGetValue(vertex, out var column))
+                return column;
+            return visiting.Add(vertex) ? columns[vertex] = callers[vertex].Select(ColumnOf).DefaultIfEmpty(-1).Max() + 1 : -1;
+        }
+    }
+
+    /// <summary>From left to right, whatever the edge's direction.</summary>
+    private Slot[] RouteOf(TrafficEdge edge)
+    {
+        var (left, right) = (_slots[edge.From], _slots[edge.To]);
+        (left, right) = left.Column <= right.Column ? (left, right) : (right, left);
+        return [left, .. Enumerable.Range(left.Column + 1, Math.Max(0, right.Column - left.Column - 1)).Select(column => new Slot(column, LaneRow)), right];
+    }
+
+    /// <summary>Sorts each column by the mean height of its neighbors, a few times in each direction. That removes most crossings.</summary>
+    private void Order(List<Slot>[] columns, Slot[][] routes, int gap)
+    {
+        var hops = routes.SelectMany(route => route.Zip(route.Skip(1))).ToArray();
+        var (before, after) = (hops.ToLookup(h => h.Second, h => h.First), hops.ToLookup(h => h.First, h => h.Second));
+        foreach (var column in columns)
+            Place(column);
+        for (var sweep = 0; sweep < 5; sweep++)
+        {
+            var neighbors = sweep % 2 == 0 ? before : after;
+            foreach (var column in sweep % 2 == 0 ? columns : Enumerable.Reverse(columns))
+                Place([.. column.OrderBy(slot => neighbors[slot].Select(n => n.Y).DefaultIfEmpty(slot.Y).Average())]);
+        }
+
+        void Place(List<Slot> column)
+        {
+            var y = (Height + Margin - column.Sum(s => s.Height)) / 2 - 4;
+            foreach (var slot in column)
+                (slot.X, slot.Y, y) = (slot.Column * (BoxWidth + gap), y + slot.Height / 2, y + slot.Height);
+        }
+    }
+
+    private Line Draw(TrafficEdge edge, Slot[] route, ImmutableArray<TrafficEdge> all)
+    {
+        // Edges between the same two boxes run side by side.
+        var parallel = all.Where(e => (e.From, e.To) == (edge.From, edge.To) || (e.To, e.From) == (edge.From, edge.To)).ToList();
+        var shift = (2 * parallel.IndexOf(edge) - parallel.Count + 1) * 14 / Math.Max(2, parallel.Count);
+        if (edge.From == edge.To)
+        {
+            var (x, top) = (route[0].X + BoxWidth / 2 + 5 * shift, route[0].Y - BoxHeight / 2);
+            return new Line(edge, Text($"M{x - 14} {top}c0 -16 28 -16 28 0"), x + 44, top - 3);
+        }
+        var points = route.SelectMany(s => new[] { (X: s.X, Y: s.Y + shift), (X: s.X + BoxWidth, Y: s.Y + shift) }).Skip(1).SkipLast(1).ToArray();
+        if (route[0] != _slots[edge.From])
+            Array.Reverse(points);
+        var curves = points.Zip(points.Skip(1), (a, b) => Text($"C{(a.X + b.X) / 2} {a.Y} {(a.X + b.X) / 2} {b.Y} {b.X} {b.Y}"));
+        var (from, to) = points.Length > 2 ? (points[1], points[2]) : (points[0], points[1]);
+        return new Line(edge, Text($"M{points[0].X} {points[0].Y}") + string.Concat(curves), (from.X + to.X) / 2, (from.Y + to.Y) / 2 + 4);
+    }
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>A box or a lane. <see cref="Y"/> is its middle.</summary>
+    private sealed class Slot(int column, int height)
+    {
+        public int Column => column;
+
+        public int Height => height;
+
+        public int X { get; set; }
+
+        public int Y { get; set; }
+    }
+}
