@@ -91,7 +91,7 @@ internal static class DatapathBenchmark
         using var mine = PodPair.Create(PolicyNode.Configuration().Bridge, server, client);
         using var plain = PodPair.Create(PlainBridge, server, client);
         Measure(results, rounds, $"TCP between pods {pods}", "Gbit/s", mine.Send, plain.Send, 1.0);
-        Measure(results, rounds, "  new connections", "/s", mine.Connect, plain.Connect, 0.95);
+        Measure(results, rounds, "  new connections", "/s", () => mine.Connect(), () => plain.Connect(), 0.95);
     }
 
     private static void Measure(Results results, int rounds, string measure, string unit, Func<double> mine, Func<double> plain, double goal)

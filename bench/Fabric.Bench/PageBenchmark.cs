@@ -75,12 +75,12 @@ internal static class PageBenchmark
         }
         results.Add(new ResultRow("fabric ui, until it prints the link", "ms", starts.Median.TotalMilliseconds, null, null, "", null));
         results.Add(new ResultRow("the link is opened, until timeline and nodes are there", "ms", pictures.Median.TotalMilliseconds, null, null, "", 2000));
-        results.Add(new ResultRow("the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow("the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", 2000));
         results.Add(new ResultRow("processor time of fabric ui, until then", "ms", worked.Median.TotalMilliseconds, null, null, "", null));
         results.Add(new ResultRow("the timeline is dragged, until all has followed", "ms",
             drags.Median.TotalMilliseconds, drags.P99.TotalMilliseconds, null, "", 500));
         results.Add(new ResultRow("memory of the browser's window", "MB", window / 1e6, null, null, "", 300));
-        results.Add(new ResultRow("memory of fabric ui", "MB", server / 1e6, null, null, "", null));
+        results.Add(new ResultRow("memory of fabric ui", "MB", server / 1e6, null, null, "", 400));
     }
 
     /// <summary>Drags to several moments of the day, as a person with a mouse does.</summary>

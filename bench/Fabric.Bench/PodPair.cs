@@ -47,12 +47,18 @@ internal sealed class PodPair : IDisposable
     });
 
     /// <summary>Opens and ends connections for a second.</summary>
+    /// <param name="rate">The most in a second.</param>
     /// <returns>Connections per second.</returns>
-    public double Connect() => _client.Run(() =>
+    public double Connect(int rate = int.MaxValue) => _client.Run(() =>
     {
         var (count, began) = (0, Stopwatch.GetTimestamp());
         while (Stopwatch.GetElapsedTime(began) < Turn)
         {
+            if (count > Stopwatch.GetElapsedTime(began).TotalSeconds * rate)
+            {
+                Thread.Sleep(1);
+                continue;
+            }
             using var socket = Open();
             // Ended at once (RST), so that no address and port has to rest.
             socket.LingerState = new LingerOption(true, 0);

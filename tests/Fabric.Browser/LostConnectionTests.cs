@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
@@ -25,13 +26,34 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
         await Expect(answer.GetByText("del-flows br-fabric").First).ToBeVisibleAsync();
     });
 
+    [SkippableFact]
+    public Task A_denied_connection_and_its_cause_are_found_from_the_map_alone() => broken.TestAsync("denial on the map", async page =>
+    {
+        var main = page.GetByRole(AriaRole.Main);
+        await main.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" }).GetByText("denied").Last.ClickAsync();
+        var row = main.GetByRole(AriaRole.Row).Filter(new() { HasText = "tcp/8080" });
+        await Expect(row).ToContainTextAsync(new Regex($"{BrokenLab.Client}.*{BrokenLab.Database}.*shop/database.*denied", RegexOptions.Singleline));
+        await row.GetByRole(AriaRole.Link, new() { Name = "Why?" }).ClickAsync();
+        await Expect(main.GetByRole(AriaRole.Heading, new() { Name = "✗ No" })).ToBeVisibleAsync();
+        await Expect(main.GetByRole(AriaRole.Listitem).Filter(new() { HasText = "NetworkPolicy shop/lock-database changed" }).First).ToBeVisibleAsync();
+    });
+
+    [SkippableFact]
+    public Task Services_show_their_endpoints_and_nodes_their_paths() => broken.TestAsync("services and nodes", async page =>
+    {
+        await page.GetByRole(AriaRole.Link, new() { Name = "Services", Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "10.96.1.3" })).ToContainTextAsync(new Regex("tcp/8080.*shop/database", RegexOptions.Singleline));
+        await page.GetByRole(AriaRole.Link, new() { Name = "Nodes", Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "1 tunnel" })).ToHaveCountAsync(2);
+    });
+
     /// <summary><c>make picture</c> takes it from where this test leaves it.</summary>
     [SkippableFact]
     [Trait("Tier", "all")]
     public Task The_picture_in_the_README_is_small_enough_for_it() => broken.TestAsync("picture", async page =>
     {
-        await AskAsync(page, "checkout", BrokenLab.Client, "database", BrokenLab.Database);
-        await Expect(page.GetByText("An Open vSwitch with the flows before and after this event gives the same results.").First).ToBeVisibleAsync();
+        await Expect(page.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" })).ToContainTextAsync("denied");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Refused connections" })).ToBeVisibleAsync();
         var picture = await page.ScreenshotAsync(new PageScreenshotOptions
         {
             Path = Path.Combine(Window.Pictures, "page.png"), Clip = new Clip { Width = 1280, Height = 756 },
@@ -52,7 +74,7 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
         {
             var box = page.GetByRole(AriaRole.Combobox, new() { Name = label, Exact = true });
             await box.FillAsync(typed);
-            await page.GetByRole(AriaRole.Option, new() { Name = name }).ClickAsync();
+            await page.GetByRole(AriaRole.Option, new() { Name = $"{name} on " }).ClickAsync();
             await Expect(box).ToHaveValueAsync(name);
         }
     }

@@ -20,19 +20,22 @@ internal sealed class Demo(Report report, Store store)
         var pods = await AttachAsync(nodes, cancellationToken);
         await ReachAsync(pods, nodes, wire, cancellationToken);
 
+        report.Heading("3. Pods call each other, and the flow records show who talks most");
+        await new TrafficChapter(report, cancellationToken).RunAsync(pods, wire);
+
         var faults = new Faults(report, cancellationToken);
-        report.Heading("3. The agent of node-a is killed (SIGKILL) and started again");
+        report.Heading("4. The agent of node-a is killed (SIGKILL) and started again");
         pods.Add(await faults.KillAgentAsync(nodes[0], pods));
-        report.Heading("4. ovs-vswitchd of node-b is stopped and started");
+        report.Heading("5. ovs-vswitchd of node-b is stopped and started");
         await faults.RestartSwitchAsync(nodes[1], pods);
 
-        report.Heading("5. All events of one pod, from the journal");
+        report.Heading("6. All events of one pod, from the journal");
         ShowStory(pods[^1]);
 
-        report.Heading("6. A flow added by hand breaks a pod's traffic, and three commands find it");
+        report.Heading("7. A flow added by hand breaks a pod's traffic, and three commands find it");
         await new Tampering(report, cancellationToken).RunAsync(nodes[2], nodes[0], pods);
 
-        report.Heading("7. The agents are one cluster: one is killed, and another takes over its part");
+        report.Heading("8. The agents are one cluster: one is killed, and another takes over its part");
         await new Agents(report, cancellationToken).RunAsync(nodes, pods, new Latency(report, cancellationToken).MeasureAsync);
 
         if (!keep)
@@ -121,7 +124,7 @@ internal sealed class Demo(Report report, Store store)
         Dictionary<Node, IReadOnlyList<string>> before, CancellationToken cancellationToken)
     {
         var ending = new Ending(report, cancellationToken);
-        report.Heading("8. All pods detached: what is left of them?");
+        report.Heading("9. All pods detached: what is left of them?");
         await ending.DetachAsync(pods);
         await ending.CompareAsync(nodes, before);
         await ending.DeleteNamespacesAsync(pods);

@@ -55,6 +55,8 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
 
         var explained = Ask(nodes[2], "fabric explain drop shop/cron shop/db", "explain", "drop", "shop/cron", "shop/db");
         report.Expect(explained.Contains("app=web", StringComparison.Ordinal), "the answer names the policy and the label that cron lacks");
+        var observed = Ask(asked, "fabric observe -n shop --since 5m --verdict denied", "observe", "-n", Namespace, "--since", "5m", "--verdict", "denied");
+        report.Expect(observed.Contains("shop/cron", StringComparison.Ordinal), "the flow records have the denied attempts, with the policies of that time");
         var now = Ask(nodes[2], "fabric policies shop/db", "policies", "shop/db");
         report.Expect(now.Contains("NetworkPolicy shop/db", StringComparison.Ordinal), "each rule has counted what it let through");
         var then = Ask(nodes[2], $"fabric policies shop/db --at {denied.ToLocalTime():HH:mm:ss}", "policies", "shop/db", "--at", $"{denied:yyyy-MM-dd'T'HH:mm:ss.fff'Z'}");

@@ -43,6 +43,20 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
     });
 
     [SkippableFact]
+    public Task Recorded_traffic_becomes_a_policy() => lab.TestAsync(async () =>
+    {
+        const string Guide = "guides/flow-records.md";
+        lab.Manual.Run(Guide, "Start two pods");
+        var (cart, stock) = ((await lab.RunningAsync("cart"))[0], (await lab.RunningAsync("stock"))[0]);
+        using var server = LabTraffic.Serve(stock.Network!, Port, "stock");
+        await AnswersAsync(cart.Network!, $"{stock.Addresses[0]}", "stock ");
+
+        lab.Manual.Run(Guide, "See the traffic");
+        lab.Manual.Run(Guide, "Suggest policies");
+        Assert.Contains("stock-observed", lab.Manual.Shell("kubectl get networkpolicies -n store"), StringComparison.Ordinal);
+    });
+
+    [SkippableFact]
     public Task Pods_of_a_virtual_network_reach_only_each_other() => lab.TestAsync(async () =>
     {
         lab.Manual.Run("guides/virtual-networks.md", "Create a network");
