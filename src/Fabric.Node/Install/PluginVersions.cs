@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.Json;
+using Fabric.Actors;
 
 namespace Fabric.Node.Install;
 
@@ -27,7 +28,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
     /// <exception cref="IOException">It gives no answer; the message says why.</exception>
     public async Task<ImmutableArray<string>> AskAsync()
     {
-        var file = new FileInfo(path);
+        var file = SymbolicLinks.Follow(path);
         if (!file.Exists)
             return [];
         var stamp = (file.LastWriteTimeUtc, file.Length);

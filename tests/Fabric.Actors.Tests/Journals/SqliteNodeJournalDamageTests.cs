@@ -54,6 +54,22 @@ public sealed class SqliteNodeJournalDamageTests : IDisposable
     }
 
     [Fact]
+    public async Task A_symbolic_link_is_judged_by_its_target()
+    {
+        await Write(300);
+        var link = File.CreateSymbolicLink($"{_directory.File}.link", Path.GetFileName(_directory.File)).FullName;
+
+        await using (var reader = SqliteNodeJournal.OpenReadOnly(link))
+            Assert.Equal(900, (await reader.SummarizeAsync(default)).Horizon.LastOrdering);
+        await using (var writer = SqliteNodeJournal.Open(link))
+            Assert.Equal(900, writer.LastOrdering);
+
+        using (var file = File.OpenWrite(_directory.File))
+            file.SetLength(10_000);
+        AssertRefused("truncated: 10000 bytes", () => SqliteNodeJournal.OpenReadOnly(link));
+    }
+
+    [Fact]
     public void A_file_that_is_no_database_is_refused_with_its_beginning()
     {
         File.WriteAllText(_directory.File, "apiVersion: v1\nkind: ConfigMap\n");

@@ -153,7 +153,7 @@ internal static class JournalFile
         var isLogEmpty = IsLogEmptied(connection);
         var pages = connection.Query("PRAGMA page_count");
         var expected = pages * connection.Query("PRAGMA page_size");
-        var length = new FileInfo(connection.Path).Length;
+        var length = SymbolicLinks.Follow(connection.Path).Length;
         if (isLogEmpty && length < expected)
             throw Refuse(connection.Path, $"it is truncated: {length} bytes where {pages} pages take {expected}");
         if (doubtful && connection.QueryText("PRAGMA quick_check(1)") is var found && found != "ok")
@@ -189,13 +189,14 @@ internal static class JournalFile
     /// </returns>
     private static bool CheckHeader(string path)
     {
-        var file = new FileInfo(path);
-        if (!file.Exists || file.Length == 0)
-            return false;
+        FileInfo file;
         Span<byte> header = stackalloc byte[HeaderBytes];
         var read = 0;
         try
         {
+            file = SymbolicLinks.Follow(path);
+            if (!file.Exists || file.Length == 0)
+                return false;
             using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             read = stream.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false);
         }
@@ -218,7 +219,8 @@ internal static class JournalFile
             : throw Refuse(path, $"it is truncated: {file.Length} bytes where its header states {expected}");
     }
 
-    public static long LogLength(string path) => new FileInfo(path + "-wal") is { Exists: true } log ? log.Length : 0;
+    // SQLite keeps the log next to a link's target.
+    public static long LogLength(string path) => new FileInfo(SymbolicLinks.Follow(path).FullName + "-wal") is { Exists: true } log ? log.Length : 0;
 
     private static string Show(ReadOnlySpan<byte> bytes) =>
         bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~') ? Convert.ToHexStringLower(bytes) : $"'{Encoding.ASCII.GetString(bytes)}'";
