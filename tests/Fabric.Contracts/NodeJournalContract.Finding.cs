@@ -47,17 +47,6 @@ public abstract partial class NodeJournalContract
     }
 
     [Fact]
-    public async Task A_search_leaves_out_what_comes_before_the_last_reset_of_a_stream()
-    {
-        await Appended(A, 0, 3);
-        await Appended(B, 0, 2);
-        await Appended(A, 3, 2);
-        var search = new EventSearch(new EventCriterion.All()) { Resets = new EventCriterion.Of(A) };
-        Assert.Equal([4L, 5, 7], await FindAsync(search));
-        Assert.Equal([3L, 4], await FindAsync(search with { Through = 4 }));
-    }
-
-    [Fact]
     public async Task A_search_in_a_stream_whose_beginning_was_dropped_finds_what_is_left_of_the_range()
     {
         await Settle(Appends.Next(A, 0, 10, at: Now.AddDays(-9)));

@@ -49,6 +49,15 @@ internal sealed class Story : IAsyncDisposable
         return story;
     }
 
+    /// <summary>The second pod is deleted, and the first one returns under its old ID.</summary>
+    public async Task ContinueAsync()
+    {
+        await DetachAsync(Db, "r5", 140_000);
+        await AttachAsync(Web, new PodRef("default", "web-0", "0b9a"), "r6", 141_000);
+    }
+
+    public ValueTask SaveSnapshotAsync(NodeState state) => _journal.SaveSnapshotAsync(NodeStateSnapshot.Of(state));
+
     public ValueTask DisposeAsync() => _journal.DisposeAsync();
 
     private async Task JoinAsync()

@@ -2,8 +2,8 @@ using Fabric.Cli;
 using Fabric.History.Tests;
 using Fabric.Ui.Journals;
 using Fabric.Ui.Map;
-using Fabric.Ui.Ribbon;
 using Fabric.Ui.State;
+using Fabric.Ui.Timeline;
 using Fabric.Ui.Traffic;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -31,7 +31,7 @@ internal sealed class ShownStory : IAsyncDisposable
 
     /// <summary>What the server registers, for components under test.</summary>
     public static void Register(IServiceCollection services, JournalSource source) => services.AddSingleton(source)
-        .AddSingleton<ClusterPast>().AddSingleton<Timeline>().AddSingleton<Conversations>().AddSingleton<MapReader>().AddScoped<ViewState>()
+        .AddSingleton<ClusterPast>().AddSingleton<TimelineReader>().AddSingleton<Conversations>().AddSingleton<MapReader>().AddScoped<ViewState>()
         .AddSingleton<DenialMarks>().AddSingleton<TrafficSource>();
 
     public async ValueTask DisposeAsync()

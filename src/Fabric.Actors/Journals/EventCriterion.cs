@@ -59,8 +59,4 @@ public abstract record EventCriterion
 /// <param name="Most">The most events to return.</param>
 /// <param name="NewestFirst">Whether to search backwards from <paramref name="Through"/>, and return the events in that order.</param>
 public sealed record EventSearch(
-    EventCriterion Criterion, long From = 1, long Through = long.MaxValue, int Most = int.MaxValue, bool NewestFirst = false)
-{
-    /// <summary>Events that reset their stream. Of each stream, the events before the last such one in the range are left out.</summary>
-    public EventCriterion? Resets { get; init; }
-}
+    EventCriterion Criterion, long From = 1, long Through = long.MaxValue, int Most = int.MaxValue, bool NewestFirst = false);

@@ -36,11 +36,6 @@ public sealed record JournalKindCount(string Manifest, long Events);
 /// <param name="Bytes">Its share of the file, by the number of its events.</param>
 public sealed record JournalDay(DateOnly Day, long Events, long Bytes);
 
-/// <summary>The events of one second by the hybrid clock.</summary>
-/// <param name="End">In seconds since 1970. An event at just this time is one of the second's, as it is of the state then.</param>
-/// <param name="FirstOrdering">The lowest one of these events. Clock readings may be slightly out of order.</param>
-public readonly record struct JournalSecond(long End, int Events, long FirstOrdering);
-
 /// <summary>One event's place.</summary>
 public sealed record JournalPlace(long Ordering, PersistenceId Stream, long SequenceNr, DateTimeOffset Time);
 

@@ -13,11 +13,15 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 
+    /// <summary>How many nodes have answered.</summary>
+    public int Answered { get; private init; }
+
     public static ClusterTraffic Of(IReadOnlyCollection<TrafficAnswer> answers, IEnumerable<SilentNode> silent, TrafficFilter filter) => new(
         [.. TrafficMerge.Of(answers.SelectMany(a => a.Records)).Where(r => filter.Matches(r.Flow))], answers.Sum(a => a.LeftOut),
         [.. answers.SelectMany(a => a.Losses)], [.. silent])
     {
         Denials = [.. answers.SelectMany(a => a.Denials.Select(minute => (a.Node, minute)))],
+        Answered = answers.Count,
     };
 
     /// <summary>Queries all nodes, or the named one, through an agent.</summary>

@@ -134,10 +134,6 @@ public sealed partial class NodeHistory : IAsyncDisposable
     /// <summary>Counts what the journal holds.</summary>
     public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => _journal.SummarizeAsync(cancellationToken);
 
-    /// <summary>Counts the events after an ordering by the seconds of their hybrid clock, oldest first.</summary>
-    public ValueTask<ImmutableArray<JournalSecond>> CountSecondsAsync(long afterOrdering, CancellationToken cancellationToken) =>
-        _journal.CountSecondsAsync(afterOrdering, cancellationToken);
-
     /// <summary>All times in which the journal could not be written, oldest first.</summary>
     public async Task<ImmutableArray<HistoryGap>> GapsAsync(CancellationToken cancellationToken)
     {
@@ -166,6 +162,17 @@ public sealed partial class NodeHistory : IAsyncDisposable
                 return null;
         }
     }
+
+    /// <summary>The ordering of the oldest snapshot of the state that is not before <paramref name="from"/>; null if there is none.</summary>
+    internal ValueTask<long?> FindSnapshotAsync(long from, CancellationToken cancellationToken) => _journal.FindSnapshotAsync(_fold, from, cancellationToken);
+
+    /// <inheritdoc cref="SqliteNodeJournal.ScanAsync"/>
+    internal ValueTask ScanAsync(long from, long through, Action<EventHeader> visit, CancellationToken cancellationToken) =>
+        _journal.ScanAsync(from, through, visit, cancellationToken);
+
+    /// <inheritdoc cref="SqliteNodeJournal.ReadEachAsync"/>
+    internal ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
+        _journal.ReadEachAsync(orderings, cancellationToken);
 
     internal ValueTask CopyAsync(string path, JournalRange range, IJournalRewriter? rewriter, CancellationToken cancellationToken) =>
         _journal.CopyAsync(path, range, rewriter, cancellationToken);
@@ -238,7 +245,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     /// <remarks>The event with this ordering may have been dropped; <see cref="MomentAsync"/> then refuses the ordering.</remarks>
     public async Task<long?> FirstStateAsync(CancellationToken cancellationToken) => Horizon.DroppedThrough == 0
         ? Horizon.FirstOrdering
-        : await _journal.FindSnapshotAsync(_fold, Horizon.DroppedThrough, cancellationToken);
+        : await FindSnapshotAsync(Horizon.DroppedThrough, cancellationToken);
 
     /// <summary>The earliest time whose state can be rebuilt; the journal's newest time if there is none.</summary>
     public async Task<DateTimeOffset> FirstStateTimeAsync(CancellationToken cancellationToken)

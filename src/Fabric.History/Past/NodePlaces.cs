@@ -1,55 +1,54 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Entities;
-using Fabric.Messages;
 
 namespace Fabric.History;
 
 /// <summary>
-/// A node's state without its flows, address pools and port numbers: pods with their addresses, policies, tunnels and networks. It takes a third of the time
-/// of <see cref="NodeHistory.StateAsync(Moment, CancellationToken, PastState)"/>, and so suits questions about all nodes of a cluster.
+/// A node's state without its flows, address pools and port numbers: pods with their addresses, policies, tunnels and networks. It reads only the events that
+/// a moment needs and caches them, so it suits repeated questions about all nodes of a cluster.
 /// </summary>
-public static class NodePlaces
+/// <remarks>Any thread.</remarks>
+public sealed class NodePlaces
 {
-    private const int Batch = 4096;
+    private readonly NodeHistory _history;
+    private readonly SharedTunnels _tunnels;
+    private readonly ImmutableArray<SnapshotInterval> _intervals;
 
-    private static readonly ImmutableHashSet<string> s_others =
-    [
-        "address-allocated", "address-released", "ofport-taken", "ofport-freed", "flows-changed", "flows-reprogrammed", "drift-found", "foreign-groups-found",
-        "foreign-ports-found", "history-gap", "clock-stepped", "cluster-event-observed", "policies-changed",
-    ];
+    private NodePlaces(NodeHistory history, SharedTunnels tunnels, ImmutableArray<SnapshotInterval> intervals)
+    {
+        (_history, _tunnels, _intervals) = (history, tunnels, intervals);
+        Seconds = [.. intervals.SelectMany(interval => interval.Seconds).OrderBy(second => second.End)];
+    }
 
-    private static readonly EventCriterion s_wanted = new EventCriterion.Any(
-        new EventCriterion.Any(
-            [.. NodeEvents.Catalog.Manifests.Select(m => m[..m.IndexOf('/')]).Distinct().Except(s_others).Select(name => new EventCriterion.Named(name))]),
-        EventNames.Named("policies-changed"));
+    /// <summary>The seconds with events, oldest first. One second may have several entries.</summary>
+    public ImmutableArray<JournalSecond> Seconds { get; }
+
+    /// <summary>Indexes a journal in one pass over its events' headers.</summary>
+    /// <param name="earlier">The same node when its journal was shorter. Only the events since its last snapshot are scanned again.</param>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public static async Task<NodePlaces> ReadAsync(NodeHistory history, SharedTunnels tunnels, NodePlaces? earlier, CancellationToken cancellationToken)
+    {
+        var (last, shorter) = (history.Horizon.LastOrdering, earlier?._intervals[^1]);
+        var intervals = earlier?._intervals[..^1].ToList() ?? [];
+        for (long? next = shorter?.Start ?? 0; next is { } start; shorter = null)
+        {
+            next = await history.FindSnapshotAsync(start + 1, cancellationToken) is { } snapshot && snapshot <= last ? snapshot : null;
+            intervals.Add(await SnapshotInterval.ScanAsync(history, start, next ?? last, shorter, cancellationToken));
+        }
+        return new NodePlaces(history, tunnels, [.. intervals]);
+    }
 
     /// <param name="through">The last event that counts.</param>
-    /// <param name="near">An earlier answer for the same node, from which the fold goes on; null: it begins at the journal's last snapshot.</param>
-    /// <param name="passed">Gets each state on the way. Null halves the time, because pods that were gone again are left out then.</param>
-    /// <returns>Null: events that it needs were dropped by the journal's retention.</returns>
+    /// <returns>Null if the journal's retention has dropped events that it needs.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public static async Task<NodeState?> AtAsync(
-        NodeHistory history, long through, NodeState? near, Action<NodeState>? passed, CancellationToken cancellationToken)
-    {
-        var state = near ?? NodeStateSnapshot.Read(await history.Journal.ReadSnapshotAtAsync(NodeStateSnapshot.Id, through, cancellationToken))
-            ?? NodeState.Initial;
-        if (near is null && state.Ordering < history.Horizon.DroppedThrough)
-            return null;
-        for (var next = state.Ordering + 1; next <= through;)
-        {
-            // Nothing is left of what an attachment was before its detachment.
-            var search = new EventSearch(s_wanted, next, through, Batch) { Resets = passed is null ? new EventCriterion.Named("detached") : null };
-            var batch = await history.Journal.FindAsync(search, cancellationToken);
-            foreach (var e in batch)
-            {
-                if (!NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var known))
-                    continue;
-                state = state.Apply(e, known);
-                passed?.Invoke(state);
-            }
-            next = batch.Length == Batch ? batch[^1].Ordering + 1 : long.MaxValue;
-        }
-        return state;
-    }
+    public async Task<NodeState?> AtAsync(long through, CancellationToken cancellationToken) =>
+        _intervals.Last(interval => interval.Start <= through) is var found && found.Start >= _history.Horizon.DroppedThrough
+            ? await found.AtAsync(_history, _tunnels, through, cancellationToken)
+            : null;
 }
+
+/// <summary>The events of one second by the hybrid clock.</summary>
+/// <param name="End">In seconds since 1970. An event at just this time is one of the second's, as it is of the state then.</param>
+/// <param name="FirstOrdering">The lowest one of these events. Clock readings may be slightly out of order.</param>
+public readonly record struct JournalSecond(long End, int Events, long FirstOrdering);

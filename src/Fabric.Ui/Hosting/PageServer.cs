@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Fabric.Cli;
+using Fabric.History;
 using Fabric.Ui.Journals;
 using Fabric.Ui.Layout;
 using Fabric.Ui.Map;
@@ -30,12 +31,14 @@ internal static class PageServer
 
     private static async Task ServeAsync(UiRequest request, CancellationToken cancellationToken)
     {
+        // The first use of the events' catalog takes as long as opening the journals.
+        _ = Task.Run(() => NodeHistory.Catalog, cancellationToken);
         await using var source = await JournalSource.OpenAsync(request, cancellationToken);
-        var visitors = new Visitors();
-        await using var app = await StartAsync(request.Port, source, visitors, cancellationToken);
-        // Whoever opens the link finds the first picture begun.
-        var past = app.Services.GetRequiredService<ClusterPast>();
+        // Reading begins while the web server starts.
+        var past = new ClusterPast(source);
         var first = Task.Run(() => past.AtAsync(null, cancellationToken), cancellationToken);
+        var visitors = new Visitors();
+        await using var app = await StartAsync(request.Port, past, visitors, cancellationToken);
         WaitingLine.End();
         Console.Out.Write($"{app.Urls.Single()}/?{Visitors.TokenParameter}={visitors.Token}\n");
         await Console.Error.WriteLineAsync("The link works once. Ctrl-C stops the web UI.");
@@ -56,9 +59,9 @@ internal static class PageServer
     }
 
     /// <param name="port">Null: the usual one, or a free one if that is taken.</param>
-    internal static async Task<WebApplication> StartAsync(int? port, JournalSource source, Visitors visitors, CancellationToken cancellationToken)
+    internal static async Task<WebApplication> StartAsync(int? port, ClusterPast past, Visitors visitors, CancellationToken cancellationToken)
     {
-        var app = Build(port ?? UiCommand.DefaultPort, source, visitors);
+        var app = Build(port ?? UiCommand.DefaultPort, past, visitors);
         try
         {
             await app.StartAsync(cancellationToken);
@@ -71,14 +74,14 @@ internal static class PageServer
             var why = refusal.SocketErrorCode == SocketError.AddressAlreadyInUse ? "is taken on this machine" : $"can't be opened ({refusal.Message})";
             return port switch
             {
-                null => await StartAsync(0, source, visitors, cancellationToken),
+                null => await StartAsync(0, past, visitors, cancellationToken),
                 0 => throw new CommandException(ExitCode.Wrong, $"no port of 127.0.0.1 can be opened ({refusal.Message}): see that the device lo has this address", e),
                 _ => throw new CommandException(ExitCode.Usage, $"port {port} {why}: name another with --port, or leave it out", e),
             };
         }
     }
 
-    private static WebApplication Build(int port, JournalSource source, Visitors visitors)
+    private static WebApplication Build(int port, ClusterPast past, Visitors visitors)
     {
         // Neither files nor the environment configure it: whoever starts a command has said all.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(PageServer).Assembly.GetName().Name });
@@ -91,8 +94,8 @@ internal static class PageServer
         builder.Services.AddRazorComponents().AddInteractiveServerComponents();
         // ASP.NET creates a key at its start, by default in the user's home folder. No key is needed after this process.
         builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
-        builder.Services.AddSingleton(source).AddSingleton<ClusterPast>().AddSingleton<Ribbon.Timeline>()
-            .AddSingleton<Ribbon.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
+        builder.Services.AddSingleton(past.Journals).AddSingleton(past).AddSingleton<Timeline.TimelineReader>()
+            .AddSingleton<Timeline.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
             .AddSingleton<Conversations>().AddSingleton<MapReader>().AddScoped<ViewState>();
         var app = builder.Build();
         app.UseRouting();

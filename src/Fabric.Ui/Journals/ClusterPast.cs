@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -14,8 +13,11 @@ internal sealed class ClusterPast(JournalSource journals)
     /// <summary>Reading hundreds of journals at once would take no less time, and keep the first picture waiting.</summary>
     private readonly SemaphoreSlim _readers = new(Environment.ProcessorCount);
 
+    private readonly SharedTunnels _tunnels = new();
     private ImmutableArray<NodePast> _nodes = [];
     private ImmutableArray<NodeJournal> _of = [];
+
+    public JournalSource Journals => journals;
 
     /// <summary>The nodes by name, which are known before anything is read.</summary>
     public ImmutableArray<NodeName> Names => [.. journals.Nodes.Select(n => n.Node)];
@@ -31,7 +33,7 @@ internal sealed class ClusterPast(JournalSource journals)
             var now = journals.Nodes;
             var known = _nodes.ToDictionary(n => n.Node);
             _nodes = [.. await Task.WhenAll(now.Select(j => known.GetValueOrDefault(j.Node) is { } old && old.Journal == j ? Task.FromResult(old)
-                : InTurnAsync(() => ReadAsync(j, known.GetValueOrDefault(j.Node), cancellationToken), cancellationToken)))];
+                : InTurnAsync(() => NodePast.ReadAsync(j, _tunnels, known.GetValueOrDefault(j.Node), cancellationToken), cancellationToken)))];
             _of = now;
             return _nodes;
         }
@@ -72,20 +74,6 @@ internal sealed class ClusterPast(JournalSource journals)
         finally
         {
             _readers.Release();
-        }
-    }
-
-    private static async Task<NodePast> ReadAsync(NodeJournal journal, NodePast? known, CancellationToken cancellationToken)
-    {
-        var after = known?.Journal.History.Horizon.LastOrdering ?? 0;
-        try
-        {
-            return new NodePast(journal, [.. known?.Seconds ?? [], .. await journal.History.CountSecondsAsync(after, cancellationToken)], known);
-        }
-        catch (JournalException)
-        {
-            // The first question about a moment finds the same damage, and tells it.
-            return new NodePast(journal, known?.Seconds ?? [], known);
         }
     }
 }

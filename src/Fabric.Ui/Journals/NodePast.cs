@@ -7,23 +7,15 @@ using Fabric.Messages;
 namespace Fabric.Ui.Journals;
 
 /// <summary>Where a node's pods were at any moment, and by which policies and tunnels, quickly enough to follow a drag through a day.</summary>
-/// <remarks>
-/// A state is folded from the journal's last snapshot before it, which can be thousands of events. Some of the states that a fold passes are kept, and the
-/// next one begins at the nearest. They share most of their memory. Any thread.
-/// </remarks>
-/// <param name="seconds">All seconds with events in the journal.</param>
-/// <param name="earlier">The same node when its journal was shorter: its states stay true.</param>
-internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond> seconds, NodePast? earlier = null)
+/// <remarks>Any thread.</remarks>
+/// <param name="places">Null if the journal is too damaged to be indexed.</param>
+internal sealed class NodePast(NodeJournal journal, NodePlaces? places)
 {
-    /// <summary>Events between two states that are kept.</summary>
-    private const int Step = 256;
+    /// <summary>Few pods begin and end within so many events.</summary>
+    private const int PrepareEvery = 500;
 
-    /// <summary>An agent saves a snapshot after so many events.</summary>
-    private const int Far = 10_000;
-
-    private readonly SortedList<long, NodeState> _kept = earlier is null ? [] : earlier.Kept();
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly long[] _firstFrom = FirstFrom(seconds);
+    private readonly long[] _firstFrom = FirstFrom(places?.Seconds ?? []);
 
     /// <summary>Several views ask for the same moment.</summary>
     private (long Ordering, NodeState? State) _last;
@@ -32,33 +24,39 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
 
     public NodeName Node => journal.Node;
 
-    public ImmutableArray<JournalSecond> Seconds => seconds;
+    public ImmutableArray<JournalSecond> Seconds => places?.Seconds ?? [];
 
     /// <summary>Why the journal can't be read, or not to its end; null: it can.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>Folds the whole journal once, and keeps what later questions begin with.</summary>
-    public async Task PrepareAsync(CancellationToken cancellationToken)
+    /// <param name="earlier">The same node when its journal was shorter.</param>
+    public static async Task<NodePast> ReadAsync(NodeJournal journal, SharedTunnels tunnels, NodePast? earlier, CancellationToken cancellationToken)
     {
-        var (horizon, due) = (journal.History.Horizon, 0L);
         try
         {
-            // A journal that has lost its beginning is known from a snapshot on, and questions begin at the snapshots.
-            if (Nearest(horizon.LastOrdering) is var near && (near is not null || horizon.DroppedThrough == 0))
-                await NodePlaces.AtAsync(journal.History, horizon.LastOrdering, near ?? NodeState.Initial, Keep, cancellationToken);
+            return new NodePast(journal, await NodePlaces.ReadAsync(journal.History, tunnels, earlier?.Places, cancellationToken));
+        }
+        catch (JournalException e)
+        {
+            // One damaged journal must not hide the other nodes.
+            return new NodePast(journal, null) { Fault = e.Message };
+        }
+    }
+
+    private NodePlaces? Places => places;
+
+    /// <summary>Fills the caches for the whole journal, from its end backwards.</summary>
+    public async Task PrepareAsync(CancellationToken cancellationToken)
+    {
+        var horizon = journal.History.Horizon;
+        try
+        {
+            for (var ordering = horizon.LastOrdering; places is not null && ordering >= horizon.FirstOrdering; ordering -= PrepareEvery)
+                await places.AtAsync(ordering, cancellationToken);
         }
         catch (JournalException e)
         {
             Fault = e.Message;
-        }
-
-        void Keep(NodeState state)
-        {
-            if (state.Ordering < due)
-                return;
-            due = state.Ordering + Step;
-            lock (_kept)
-                _kept[state.Ordering] = state;
         }
     }
 
@@ -76,7 +74,6 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
         }
         catch (JournalException e)
         {
-            // One damaged journal must not hide the other nodes.
             Fault = e.Message;
             return null;
         }
@@ -88,10 +85,10 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
 
     private async Task<PastState?> FoldAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        if (await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Horizon.FirstOrdering)
+        if (places is null || await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Horizon.FirstOrdering)
             return null;
         if (_last.Ordering != moment.Ordering)
-            _last = (moment.Ordering, await NodePlaces.AtAsync(journal.History, moment.Ordering, Nearest(moment.Ordering), null, cancellationToken));
+            _last = (moment.Ordering, await places.AtAsync(moment.Ordering, cancellationToken));
         return _last.State is { Agent: not null } state ? new PastState(moment, state, null) : null;
     }
 
@@ -116,6 +113,7 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
     /// <summary>The last event before the first one that is later than a full second, as <see cref="NodeHistory.MomentAsync"/> finds it in the journal.</summary>
     private long OrderingAt(long second)
     {
+        var seconds = Seconds;
         var (low, high) = (0, seconds.Length);
         while (low < high)
         {
@@ -123,27 +121,6 @@ internal sealed class NodePast(NodeJournal journal, ImmutableArray<JournalSecond
             (low, high) = seconds[middle].End <= second ? (middle + 1, high) : (low, middle);
         }
         return low == seconds.Length ? journal.History.Horizon.LastOrdering : _firstFrom[low] - 1;
-    }
-
-    private NodeState? Nearest(long ordering)
-    {
-        lock (_kept)
-        {
-            var (low, high) = (0, _kept.Count);
-            while (low < high)
-            {
-                var middle = (low + high) / 2;
-                (low, high) = _kept.Keys[middle] <= ordering ? (middle + 1, high) : (low, middle);
-            }
-            // A snapshot may be nearer than a state that another question has left.
-            return low > 0 && ordering - _kept.Keys[low - 1] < Far ? _kept.Values[low - 1] : null;
-        }
-    }
-
-    private SortedList<long, NodeState> Kept()
-    {
-        lock (_kept)
-            return new SortedList<long, NodeState>(_kept);
     }
 
     /// <summary>For each second the lowest ordering of its events and all later ones.</summary>

@@ -7,33 +7,49 @@ using Fabric.Ui.Traffic;
 
 namespace Fabric.Ui.Map;
 
-/// <summary>Who has talked with whom in the last day, as the agents remember it, with the pods' names. Any thread.</summary>
+/// <summary>The recorded connections with their pods' names, not yet evaluated against policies. Any thread.</summary>
+/// <remarks>Support bundles, and agents without flow records, have only the list of connections that policy tests use.</remarks>
 internal sealed class Conversations(JournalSource journals, TrafficSource traffic)
 {
-    /// <summary>A day of all nodes is too much to read for each moment of a drag.</summary>
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(20);
+    /// <summary>The lists of all nodes are too much to read for each moment of a drag.</summary>
+    private static readonly TimeSpan s_fresh = TimeSpan.FromSeconds(20);
 
     private readonly SemaphoreSlim _turn = new(1);
-    private ImmutableArray<Talk> _known = [];
-    private long _since;
+    private ImmutableArray<Talk>? _listed;
+    private long? _read;
 
-    /// <summary>Whether any node had recorded connections at the last read.</summary>
-    public bool AreKnown { get; private set; } = true;
+    /// <summary>Those of the last day.</summary>
+    public async Task<ImmutableArray<Talk>> OfDayAsync(CancellationToken cancellationToken) =>
+        await traffic.BeforeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken) is { Records.IsEmpty: false } day
+            ? await Task.Run(() => Of(day.Records), cancellationToken)
+            : await ListedAsync(cancellationToken) ?? [];
 
-    /// <summary>All of them, none judged yet.</summary>
-    public async Task<ImmutableArray<Talk>> ReadAsync(CancellationToken cancellationToken)
+    /// <param name="at">Null for the newest records.</param>
+    /// <param name="newest">The time of the journals' newest event.</param>
+    /// <returns>Null if no node records connections.</returns>
+    public async Task<ImmutableArray<Talk>?> HourBeforeAsync(DateTimeOffset? at, DateTimeOffset newest, CancellationToken cancellationToken)
+    {
+        var hour = await traffic.HourBeforeAsync(at, cancellationToken);
+        if (!hour.Records.IsEmpty)
+            return await Task.Run(() => Of(hour.Records), cancellationToken);
+        var end = at ?? newest;
+        return await ListedAsync(cancellationToken) is { } listed ? [.. listed.Where(t => t.First <= end && t.Last >= end - MapReader.Hour)]
+            : hour.Answered > 0 ? [] : null;
+    }
+
+    private async Task<ImmutableArray<Talk>?> ListedAsync(CancellationToken cancellationToken)
     {
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            if (_since != 0 && (!journals.IsLive || Stopwatch.GetElapsedTime(_since) < Fresh))
-                return _known;
-            var records = (await traffic.BeforeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken)).Records;
-            // Support bundles, and agents without flow records, have the connections that policy tests use.
-            var answers = records.IsEmpty ? await journals.ConnectionsAsync(cancellationToken) : [];
-            _since = Stopwatch.GetTimestamp();
-            (_known, AreKnown) = (records.IsEmpty ? Named(answers) : Of(records), !records.IsEmpty || !answers.IsEmpty);
-            return _known;
+            if (_read is not { } read || journals.IsLive && Stopwatch.GetElapsedTime(read) > s_fresh)
+            {
+                // Not cancelled: the next moment of a drag needs the same lists.
+                var answers = await Task.Run(() => journals.ConnectionsAsync(CancellationToken.None), cancellationToken);
+                _listed = answers.IsEmpty ? null : await Task.Run(() => Named(answers), CancellationToken.None);
+                _read = Stopwatch.GetTimestamp();
+            }
+            return _listed;
         }
         finally
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Ui.Map;
@@ -16,10 +17,9 @@ public sealed record MapPod(string Name, NodeName Node, string Stage, ImmutableA
     public bool IsReady => Stage == Ready;
 
     /// <summary>The pods of a node, each once, however many interfaces it has.</summary>
-    public static IEnumerable<MapPod> Of(PortsAnswer ports) =>
-        from port in ports.Ports
-        group port by port.Pod?.ToString() ?? port.Container.Value[..Math.Min(12, port.Container.Value.Length)] into pod
-        orderby pod.Key
-        select new MapPod(pod.Key, ports.Node, pod.FirstOrDefault(p => p.Stage != Ready)?.Stage ?? Ready,
-            [.. pod.SelectMany(p => p.Addresses).Select(a => a.Address)]);
+    public static IEnumerable<MapPod> Of(NodeName node, NodeState state) => state.Ports
+        .GroupBy(port => port.Value.Request?.Pod?.ToString() ?? port.Key.Container.Value[..Math.Min(12, port.Key.Container.Value.Length)], port => port.Value)
+        .OrderBy(pod => pod.Key, StringComparer.Ordinal)
+        .Select(pod => new MapPod(pod.Key, node, pod.FirstOrDefault(p => p.Stage != PortStage.Ready) is { } unready ? Names.Of(unready.Stage) : Ready,
+            [.. pod.SelectMany(p => p.Addresses).Select(a => a.Address)]));
 }

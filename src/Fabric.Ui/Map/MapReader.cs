@@ -15,8 +15,6 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
     /// <summary>A picture that comes so soon needs no other before it.</summary>
     private static readonly TimeSpan s_soon = TimeSpan.FromMilliseconds(200);
 
-    private static readonly Dictionary<AttachmentId, PortTimes> s_noTimes = [];
-
     private readonly SemaphoreSlim _turn = new(1);
     private readonly TalkJudge _judge = new();
 
@@ -31,13 +29,13 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
         var moment = at ?? nodes.Max(n => n.Node.Journal.History.Horizon.LastTime!.Value);
         var map = new ClusterMap(moment, await Task.Run(() => PlaceAsync(nodes, cancellationToken), cancellationToken), null);
         placed(map);
-        var talks = await conversations.ReadAsync(cancellationToken);
+        var talks = await conversations.HourBeforeAsync(at, moment, cancellationToken);
         await _turn.WaitAsync(cancellationToken);
         try
         {
             return map with
             {
-                Talks = await Task.Run(() => Judged(talks, nodes, map, cancellationToken), cancellationToken), AreTalksKnown = conversations.AreKnown,
+                Talks = await Task.Run(() => Judged(talks ?? [], nodes, map, cancellationToken), cancellationToken), AreTalksKnown = talks is not null,
             };
         }
         finally
@@ -52,7 +50,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
         var states = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
         var places = map.Pods.Where(p => states.ContainsKey(p.Node)).DistinctBy(p => p.Name).ToDictionary(p => p.Name, p => states[p.Node]);
         var judged = ImmutableArray.CreateBuilder<Talk>();
-        foreach (var talk in talks.Where(t => t.First <= map.At && t.Last >= map.At - Hour))
+        foreach (var talk in talks)
         {
             cancellationToken.ThrowIfCancellationRequested();
             judged.Add(_judge.Judge(talk, places));
@@ -75,8 +73,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
             var state = members.GetValueOrDefault(node);
             if (known.GetValueOrDefault(node) is not { } own)
                 return new MapNode(node, state, false, [], 0, []) { Fault = nodes.FirstOrDefault(n => n.Node.Node == node).Node?.Fault };
-            var ports = PortAnswers.Ports(new StateAt(own.Hlc.Time, node, own), s_noTimes);
-            return new MapNode(node, state, true, [.. MapPod.Of(ports)], own.Tunnels.Count,
+            return new MapNode(node, state, true, [.. MapPod.Of(node, own)], own.Tunnels.Count,
                 own.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !own.Tunnels.ContainsKey(other))])
             {
                 Direct = own.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => own.Routing.IsDirect(peer.Peer, cidr))),

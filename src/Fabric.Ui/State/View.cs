@@ -5,7 +5,7 @@ namespace Fabric.Ui.State;
 
 /// <summary>A component that shows something of the page's moment: it loads anew when moment, selection or journals change.</summary>
 /// <remarks>
-/// Override <see cref="LoadAsync"/>. Only the newest call counts: an older one is cancelled, so that a drag of the ribbon doesn't wait for moments that
+/// Override <see cref="LoadAsync"/>. Only the newest call counts: an older one is cancelled, so that a drag of the timeline doesn't wait for moments that
 /// it has left. Calls take turns, so one that notices this late can't overwrite a newer answer; but <see cref="State"/> may change at each await.
 /// What LoadAsync throws for a user to read is in <see cref="Fault"/>.
 /// </remarks>

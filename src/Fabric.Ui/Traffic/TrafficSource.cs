@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Fabric.Actors;
 using Fabric.Cli;
 using Fabric.History;
@@ -9,12 +10,38 @@ namespace Fabric.Ui.Traffic;
 /// <summary>The flow records: from the agents, or from the files beside the journals. Any thread.</summary>
 internal sealed class TrafficSource(JournalSource journals)
 {
+    /// <summary>Of all nodes together, about 60 MB. Each node gives its denied and largest flows first.</summary>
+    private const int MaxRecords = 50_000;
+
+    private readonly SemaphoreSlim _turn = new(1);
+    private (DateTimeOffset? At, long Read, ClusterTraffic Traffic)? _hour;
+
     /// <summary>How often views of the present read the records again.</summary>
     public static TimeSpan RefreshEvery { get; } = TimeSpan.FromSeconds(10);
 
     /// <param name="at">The end of the time range; null for the newest records.</param>
-    public Task<ClusterTraffic> BeforeAsync(DateTimeOffset? at, TimeSpan length, TrafficFilter filter, CancellationToken cancellationToken) =>
-        ReadAsync(new TrafficQuery((at ?? End()) - length, at, filter), cancellationToken);
+    public Task<ClusterTraffic> BeforeAsync(DateTimeOffset? at, TimeSpan length, TrafficFilter filter, CancellationToken cancellationToken) => ReadAsync(
+        new TrafficQuery((at ?? End()) - length, at, filter) { Limit = Math.Clamp(MaxRecords / journals.Nodes.Length, 1, TrafficQuery.DefaultLimit) },
+        cancellationToken);
+
+    /// <summary>All traffic of the hour before a moment. Several views show it at once, so the last answer is cached.</summary>
+    public async Task<ClusterTraffic> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken);
+        try
+        {
+            if (_hour is not { } known || known.At != at || Stopwatch.GetElapsedTime(known.Read) > RefreshEvery / 2)
+            {
+                var traffic = await BeforeAsync(at, TimeSpan.FromHours(1), TrafficFilter.All, cancellationToken);
+                _hour = known = (at, Stopwatch.GetTimestamp(), traffic);
+            }
+            return known.Traffic;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
 
     /// <summary>Nodes without records are named in the result; they are no error.</summary>
     public async Task<ClusterTraffic> ReadAsync(TrafficQuery query, CancellationToken cancellationToken)

@@ -87,8 +87,6 @@ public sealed partial class MemoryJournal : INodeJournal
         lock (_gate)
         {
             var range = _all.Where(e => e.Ordering >= search.From && e.Ordering <= search.Through);
-            if (search.Resets is { } resets && range.Where(resets.Includes).ToLookup(e => e.Stream) is var resetsOf)
-                range = range.Where(e => resetsOf[e.Stream].All(reset => reset.Ordering <= e.Ordering));
             return ValueTask.FromResult<ImmutableArray<EventEnvelope>>(
                 [.. (search.NewestFirst ? range.Reverse() : range).Where(search.Criterion.Includes).Take(search.Most)]);
         }

@@ -1,6 +1,7 @@
 using System.Net;
 using Fabric.Cli;
 using Fabric.Ui.Hosting;
+using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Tests.Hosting;
 
@@ -14,7 +15,7 @@ public sealed class VisitorsTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _story = await ShownStory.TellAsync();
-        _page = await PageServer.StartAsync(null, _story.Source, _visitors, CancellationToken.None);
+        _page = await PageServer.StartAsync(null, new ClusterPast(_story.Source), _visitors, CancellationToken.None);
     }
 
     public async Task DisposeAsync()
@@ -98,8 +99,9 @@ public sealed class VisitorsTests : IAsyncLifetime
     {
         var port = new Uri(_page.Urls.Single()).Port;
 
-        var refused = await Assert.ThrowsAsync<CommandException>(() => PageServer.StartAsync(port, _story.Source, new Visitors(), CancellationToken.None));
-        await using var other = await PageServer.StartAsync(null, _story.Source, new Visitors(), CancellationToken.None);
+        var refused = await Assert.ThrowsAsync<CommandException>(
+            () => PageServer.StartAsync(port, new ClusterPast(_story.Source), new Visitors(), CancellationToken.None));
+        await using var other = await PageServer.StartAsync(null, new ClusterPast(_story.Source), new Visitors(), CancellationToken.None);
 
         Assert.Equal($"port {port} is taken on this machine: name another with --port, or leave it out", refused.Message);
         Assert.NotEqual(port, new Uri(other.Urls.Single()).Port);

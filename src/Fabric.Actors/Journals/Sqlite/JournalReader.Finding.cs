@@ -47,6 +47,21 @@ internal sealed partial class JournalReader
         return found.ToImmutable();
     }
 
+    public ImmutableArray<EventEnvelope>? Each(IReadOnlyCollection<long> orderings)
+    {
+        var found = ImmutableArray.CreateBuilder<EventEnvelope>(orderings.Count);
+        foreach (var ordering in orderings)
+        {
+            if (!ByOrdering.Bind(1, ordering).Step() || ByOrdering.Int64(0) != ordering)
+                return null;
+            found.Add(Rows.Event(ByOrdering));
+            ByOrdering.Reset();
+        }
+        // The web UI keeps hundreds of journals open, and seldom needs a stream's name twice.
+        Rows.ForgetStreams();
+        return found.MoveToImmutable();
+    }
+
     public long Count(EventSearch search)
     {
         using var select = SearchStatement.Prepare(_connection, Rows, "ordering", search);

@@ -55,19 +55,12 @@ internal sealed partial class JournalReader
                     d.Events, (long)((double)used * d.Events / all)))]);
     }
 
-    /// <summary>The seconds with events after an ordering.</summary>
-    public ImmutableArray<JournalSecond> Seconds(long after)
+    public void Scan(long from, long through, Action<EventHeader> visit)
     {
-        using var select = _connection.PrepareOnce("SELECT hlc, ordering FROM event WHERE ordering > ?1 ORDER BY ordering");
-        select.Bind(1, after);
-        var found = new Dictionary<long, JournalSecond>();
+        using var select = _connection.PrepareOnce("SELECT ordering, hlc, pid, manifest FROM event WHERE ordering BETWEEN ?1 AND ?2 ORDER BY ordering");
+        select.Bind(1, from).Bind(2, through);
         while (select.Step())
-        {
-            var end = (new Hlc((ulong)select.Int64(0)).UnixMilliseconds + 999) / 1000;
-            ref var second = ref CollectionsMarshal.GetValueRefOrAddDefault(found, end, out var isKnown);
-            second = isKnown ? second with { Events = second.Events + 1 } : new JournalSecond(end, 1, select.Int64(1));
-        }
-        return [.. found.Values.OrderBy(s => s.End)];
+            visit(new EventHeader(select.Int64(0), new Hlc((ulong)select.Int64(1)), select.Int64(2), Rows.Manifests.NameOf(select.Int64(3)) ?? ""));
     }
 
     private JournalPlace? Uncovered()

@@ -183,9 +183,14 @@ internal sealed class JournalRows
     /// <summary>Must be called after a rollback: names that were new in the transaction no longer have a number.</summary>
     public void Forget()
     {
-        Streams.Forget();
         Manifests.Forget();
         Writers.Forget();
+        ForgetStreams();
+    }
+
+    public void ForgetStreams()
+    {
+        Streams.Forget();
         _streams.Clear();
     }
 

@@ -16,13 +16,8 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
     {
         var sql = new SearchStatement(connection, rows, search);
         var order = (IsOfOneStream(search.Criterion) ? "sequence_nr " : "ordering ") + (search.NewestFirst ? "DESC" : "ASC");
-        var range = $"ordering BETWEEN {sql.Value(search.From)} AND {sql.Value(search.Through)}";
-        var source = search.Resets is not { } resets ? "event WHERE" : $"""
-            event LEFT JOIN (SELECT pid AS reset_pid, max(ordering) AS reset FROM event WHERE {sql.Condition(resets)} AND {range} GROUP BY +pid)
-            ON reset_pid = +pid WHERE ordering >= coalesce(reset, 0) AND
-            """;
-        var statement = connection.PrepareOnce(
-            $"SELECT {columns} FROM {source} {sql.Condition(search.Criterion)} AND {range} ORDER BY {order} LIMIT {sql.Value(search.Most)}");
+        var statement = connection.PrepareOnce($"SELECT {columns} FROM event WHERE {sql.Condition(search.Criterion)} "
+            + $"AND ordering BETWEEN {sql.Value(search.From)} AND {sql.Value(search.Through)} ORDER BY {order} LIMIT {sql.Value(search.Most)}");
         for (var i = 0; i < sql._values.Count; i++)
         {
             _ = sql._values[i] is { Text: { } text } ? statement.Bind(i + 1, text) : statement.Bind(i + 1, sql._values[i].Number);

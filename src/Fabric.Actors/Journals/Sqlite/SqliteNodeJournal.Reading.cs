@@ -34,9 +34,18 @@ public sealed partial class SqliteNodeJournal
     /// <summary>Counts what the journal holds, in one pass over all events.</summary>
     public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => ReadNow(r => r.Summary(), cancellationToken);
 
-    /// <summary>Counts the events after an ordering by seconds, in one pass over them. Seconds without events are left out.</summary>
-    public ValueTask<ImmutableArray<JournalSecond>> CountSecondsAsync(long afterOrdering, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Seconds(afterOrdering), cancellationToken);
+    /// <summary>Passes over the headers of a range of events, both ends included, in the journal's order.</summary>
+    public ValueTask ScanAsync(long from, long through, Action<EventHeader> visit, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        using var rented = Rent();
+        rented.Reader.Scan(from, through, visit);
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>The events with these orderings, in the order given; null if one of them is not in the journal.</summary>
+    public ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
+        orderings.Count == 0 ? new(ImmutableArray<EventEnvelope>.Empty) : ReadNow(r => r.Each(orderings), cancellationToken);
 
     /// <summary>Writes a range of the journal, as it is now, into a new file for reading (docs/journal-format.md, copies).</summary>
     /// <param name="rewriter">Changes the copy's content; null for an exact copy.</param>

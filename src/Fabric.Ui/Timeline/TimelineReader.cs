@@ -3,11 +3,11 @@ using Fabric.Actors;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
 /// <summary>The whole cluster's past in numbers: how much happened in each second, and the events that people look for.</summary>
 /// <remarks>It is made once for all who look, and only goes on from there when journals have grown. Any thread.</remarks>
-internal sealed class Timeline(ClusterPast past, DenialMarks denials)
+internal sealed class TimelineReader(ClusterPast past, DenialMarks denials)
 {
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Dictionary<NodeName, (long Through, ImmutableArray<Mark> Marks)> _marks = [];

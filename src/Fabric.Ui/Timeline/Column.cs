@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
-/// <summary>A part of the ribbon, as wide as all others.</summary>
+/// <summary>A part of the timeline, as wide as all others.</summary>
 /// <param name="From">Its first moment.</param>
 /// <param name="To">Its end, which is the next one's first moment. The state of the column is the one at this time.</param>
 /// <param name="Events">How many events there were in all journals.</param>

@@ -5,7 +5,7 @@ using Fabric.Ui.Journals;
 using Fabric.Ui.Map;
 using Fabric.Ui.Traffic;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
 /// <summary>A mark for each minute in which policies denied connections. One caller at a time.</summary>
 internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)

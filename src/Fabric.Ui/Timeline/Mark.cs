@@ -1,8 +1,8 @@
 using Fabric.Messages;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
-/// <summary>What the ribbon has a line for.</summary>
+/// <summary>What the timeline has a line for.</summary>
 public enum MarkKind
 {
     /// <summary>Packets may have been dropped: an attachment failed, flows were changed by others, a node did not answer.</summary>

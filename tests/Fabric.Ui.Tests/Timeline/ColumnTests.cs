@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Ui.Ribbon;
+using Fabric.Ui.Timeline;
 
-namespace Fabric.Ui.Tests.Ribbon;
+namespace Fabric.Ui.Tests.Timeline;
 
 public sealed class ColumnTests
 {

@@ -4,9 +4,9 @@ using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
-/// <summary>Finds in a journal the few events among many that a ribbon of time shows one by one.</summary>
+/// <summary>Finds in a journal the few events among many that the timeline shows one by one.</summary>
 internal static class MarkReader
 {
     /// <summary>Of more in one journal, the newest.</summary>

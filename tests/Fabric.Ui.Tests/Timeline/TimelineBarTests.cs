@@ -1,11 +1,11 @@
 using Bunit;
-using Fabric.Ui.Ribbon;
+using Fabric.Ui.Timeline;
 using Fabric.Ui.State;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Ui.Tests.Ribbon;
+namespace Fabric.Ui.Tests.Timeline;
 
-public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
+public sealed class TimelineBarTests : BunitContext, IAsyncLifetime
 {
     private ShownStory _story = null!;
 
@@ -26,12 +26,12 @@ public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
     [Fact]
     public async Task The_slider_moves_the_whole_page_and_its_right_end_follows_the_journals()
     {
-        var ribbon = Render<TimeRibbon>();
+        var timeline = Render<TimelineBar>();
 
-        await ribbon.ActAsync("input[type=range]", e => e.Input("3"));
-        ribbon.WaitForAssertion(() => Assert.NotNull(State.At));
-        await ribbon.ActAsync("input[type=range]", e => e.Input(e.GetAttribute("max")));
-        ribbon.WaitForAssertion(() => Assert.Null(State.At));
+        await timeline.ActAsync("input[type=range]", e => e.Input("3"));
+        timeline.WaitForAssertion(() => Assert.NotNull(State.At));
+        await timeline.ActAsync("input[type=range]", e => e.Input(e.GetAttribute("max")));
+        timeline.WaitForAssertion(() => Assert.Null(State.At));
     }
 
     [Theory]
@@ -48,11 +48,11 @@ public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
     [Fact]
     public void Faults_and_restarts_have_signs_that_say_what_happened()
     {
-        var ribbon = Render<TimeRibbon>();
+        var timeline = Render<TimelineBar>();
 
-        ribbon.WaitForAssertion(() =>
+        timeline.WaitForAssertion(() =>
         {
-            var signs = ribbon.FindAll("use title").Select(t => t.TextContent).ToArray();
+            var signs = timeline.FindAll("use title").Select(t => t.TextContent).ToArray();
             Assert.Contains(signs, s => s.Contains("node-a: attachment failed at interface: the pod's namespace is gone", StringComparison.Ordinal));
             Assert.Contains(signs, s => s.Contains("node-a: agent 0.1.0 started", StringComparison.Ordinal));
         });
@@ -61,12 +61,12 @@ public sealed class TimeRibbonTests : BunitContext, IAsyncLifetime
     [Fact]
     public async Task The_buttons_go_from_one_marked_event_to_the_other()
     {
-        var ribbon = Render<TimeRibbon>();
+        var timeline = Render<TimelineBar>();
 
-        await ribbon.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
-        ribbon.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddSeconds(130), State.At));
-        await ribbon.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
+        await timeline.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
+        timeline.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddSeconds(130), State.At));
+        await timeline.ActAsync("[aria-label='Go to the marked event before']", e => e.Click());
 
-        ribbon.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddMilliseconds(125_040), State.At));
+        timeline.WaitForAssertion(() => Assert.Equal(History.Tests.Story.Start.AddMilliseconds(125_040), State.At));
     }
 }

@@ -1,9 +1,9 @@
 using Fabric.Ui.State;
 
-namespace Fabric.Ui.Ribbon;
+namespace Fabric.Ui.Timeline;
 
-/// <summary>The part of the past that the ribbon shows.</summary>
-internal sealed class RibbonWindow
+/// <summary>The part of the past that the timeline shows.</summary>
+internal sealed class TimelineWindow
 {
     public const string SpanParameter = "span";
     public const string FoldParameter = "idle";
@@ -27,7 +27,7 @@ internal sealed class RibbonWindow
     public static string SpanOf(ViewState state) => Spans.Any(s => s.Name == state[SpanParameter]) ? state[SpanParameter]! : Spans[0].Name;
 
     /// <summary>Moves the window only if the moment would be outside, so that it stands still under a drag.</summary>
-    public void Show(Timeline.Whole whole, ViewState state)
+    public void Show(TimelineReader.Whole whole, ViewState state)
     {
         var length = Spans.Single(s => s.Name == SpanOf(state)).Length;
         if (length is not { } span || span >= whole.Last - whole.First)

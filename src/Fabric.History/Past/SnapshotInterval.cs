@@ -1,0 +1,153 @@
+using System.Collections.Frozen;
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>An index of the events between two snapshots, for <see cref="NodePlaces"/>.</summary>
+/// <remarks>
+/// Most events belong to attachments that were requested in the interval. Each of these is folded alone, and only for a moment at which it exists.
+/// All other events are folded in order, starting from the snapshot. Any thread: the caches hold immutable values, so a race only repeats work.
+/// </remarks>
+internal sealed class SnapshotInterval
+{
+    private const int CheckpointEvery = 16;
+
+    private static readonly string[] s_ignored =
+    [
+        "address-allocated", "address-released", "ofport-taken", "ofport-freed", "flows-changed", "flows-reprogrammed", "drift-found", "foreign-groups-found",
+        "foreign-ports-found", "history-gap", "clock-stepped", "cluster-event-observed",
+    ];
+
+    private static readonly FrozenDictionary<string, string> s_names = NodeEvents.Catalog.Manifests
+        .Select(manifest => KeyValuePair.Create(manifest, manifest[..manifest.IndexOf('/')]))
+        .Where(named => !s_ignored.Contains(named.Value)).ToFrozenDictionary(StringComparer.Ordinal);
+
+    private readonly List<JournalSecond> _seconds = [];
+    private readonly List<Attachment> _attachments = [];
+    private readonly List<long> _others = [];
+
+    /// <summary>The states after 0, 16, 32 … of <see cref="_others"/>.</summary>
+    private NodeState?[] _checkpoints = [];
+
+    private SnapshotInterval(long start) => Start = start;
+
+    /// <summary>The snapshot's ordering; 0 for the journal's beginning.</summary>
+    public long Start { get; }
+
+    public IReadOnlyList<JournalSecond> Seconds => _seconds;
+
+    /// <param name="shorter">An earlier scan from the same start, whose caches stay valid.</param>
+    public static async Task<SnapshotInterval> ScanAsync(NodeHistory history, long start, long through, SnapshotInterval? shorter, CancellationToken cancellationToken)
+    {
+        var (interval, existing) = (new SnapshotInterval(start), new Dictionary<long, Attachment>());
+        await history.ScanAsync(start + 1, through, header => interval.Add(header, existing), cancellationToken);
+        interval._checkpoints = new NodeState?[interval._others.Count / CheckpointEvery + 1];
+        // Retention may have dropped events since, and the positions would differ.
+        if (shorter is not null && start >= history.Horizon.DroppedThrough)
+        {
+            Array.Copy(shorter._checkpoints, interval._checkpoints, Math.Min(shorter._checkpoints.Length, interval._checkpoints.Length));
+            foreach (var (old, now) in shorter._attachments.Zip(interval._attachments))
+                now.Cached = old.Cached;
+        }
+        return interval;
+    }
+
+    /// <returns>Null if the journal has dropped an event since it was scanned.</returns>
+    public async Task<NodeState?> AtAsync(NodeHistory history, SharedTunnels decoder, long through, CancellationToken cancellationToken)
+    {
+        var existing = _attachments.Where(a => a.Events[0] <= through && through < a.DetachedAt)
+            .Select(a => (Attachment: a, Count: CountThrough(a.Events, through), a.Cached)).ToArray();
+        long[] missing = [.. existing.Where(a => a.Cached?.Count != a.Count).SelectMany(a => a.Attachment.Events.Take(a.Count))];
+        if (await OthersAsync(history, decoder, CountThrough(_others, through), cancellationToken) is not { } state
+            || await history.ReadEachAsync(missing, cancellationToken) is not { } events)
+        {
+            return null;
+        }
+        var (ports, next) = (state.Ports.ToBuilder(), 0);
+        var (ordering, hlc) = (state.Ordering, state.Hlc);
+        foreach (var (attachment, count, cached) in existing)
+        {
+            var folded = cached;
+            if (folded?.Count != count)
+            {
+                attachment.Cached = folded = Fold(events.AsSpan(next, count), decoder);
+                next += count;
+            }
+            ports[folded.Id] = folded.Port;
+            if (folded.Ordering > ordering)
+                (ordering, hlc) = (folded.Ordering, folded.Hlc);
+        }
+        return state with { Ports = ports.ToImmutable(), Ordering = ordering, Hlc = hlc };
+    }
+
+    private void Add(EventHeader header, Dictionary<long, Attachment> existing)
+    {
+        var end = (header.Hlc.UnixMilliseconds + 999) / 1000;
+        if (CollectionsMarshal.AsSpan(_seconds) is [.., var second] && second.End == end)
+            _seconds[^1] = second with { Events = second.Events + 1 };
+        else
+            _seconds.Add(new JournalSecond(end, 1, header.Ordering));
+        if (!s_names.TryGetValue(header.Manifest, out var name))
+            return;
+        // A port accepts a request only while it is absent, so nothing before the request matters.
+        if (name == "attachment-requested" && !existing.ContainsKey(header.Stream))
+            _attachments.Add(existing[header.Stream] = new Attachment());
+        if (name == "detached" && existing.Remove(header.Stream, out var detached))
+            detached.DetachedAt = header.Ordering;
+        else
+            (existing.GetValueOrDefault(header.Stream)?.Events ?? _others).Add(header.Ordering);
+    }
+
+    private async Task<NodeState?> OthersAsync(NodeHistory history, SharedTunnels decoder, int count, CancellationToken cancellationToken)
+    {
+        _checkpoints[0] ??= await SnapshotAsync(history, cancellationToken);
+        var checkpoint = Array.FindLastIndex(_checkpoints, count / CheckpointEvery, known => known is not null);
+        var applied = checkpoint * CheckpointEvery;
+        if (checkpoint < 0 || await history.ReadEachAsync(_others[applied..count], cancellationToken) is not { } events)
+            return null;
+        var state = _checkpoints[checkpoint]!;
+        foreach (var e in events)
+        {
+            if (decoder.Decode(e) is { } known)
+                state = state.Apply(e, known);
+            if (++applied % CheckpointEvery == 0)
+                _checkpoints[applied / CheckpointEvery] = state;
+        }
+        return state;
+    }
+
+    private async Task<NodeState?> SnapshotAsync(NodeHistory history, CancellationToken cancellationToken) => Start == 0 ? NodeState.Initial
+        : NodeStateSnapshot.Read(await history.Journal.ReadSnapshotAtAsync(NodeStateSnapshot.Id, Start, cancellationToken)) is { } state && state.Ordering == Start
+            ? state with { Flows = NodeState.Initial.Flows }
+            : null;
+
+    private static FoldedPort Fold(ReadOnlySpan<EventEnvelope> events, SharedTunnels decoder)
+    {
+        var port = PortState.Absent;
+        foreach (var e in events)
+        {
+            if (decoder.Decode(e) is PortEvent known)
+                port = port.Apply(known);
+        }
+        return new FoldedPort(events.Length, AttachmentId.Parse(events[0].Stream.Key), port, events[^1].Ordering, events[^1].Hlc);
+    }
+
+    private static int CountThrough(List<long> orderings, long through) => orderings.BinarySearch(through) is var at && at >= 0 ? at + 1 : ~at;
+
+    /// <summary>One attachment, from its request until it is detached.</summary>
+    private sealed class Attachment
+    {
+        public List<long> Events { get; } = [];
+
+        public long DetachedAt { get; set; } = long.MaxValue;
+
+        public FoldedPort? Cached { get; set; }
+    }
+
+    /// <summary>An attachment after its first <paramref name="Count"/> events, with the ordering and time of the last one.</summary>
+    private sealed record FoldedPort(int Count, AttachmentId Id, PortState Port, long Ordering, Hlc Hlc);
+}
