@@ -41,7 +41,8 @@ internal sealed class SnapshotInterval
     public IReadOnlyList<JournalSecond> Seconds => _seconds;
 
     /// <param name="shorter">An earlier scan from the same start, whose caches stay valid.</param>
-    public static async Task<SnapshotInterval> ScanAsync(NodeHistory history, long start, long through, SnapshotInterval? shorter, CancellationToken cancellationToken)
+    public static async Task<SnapshotInterval> ScanAsync(
+        NodeHistory history, long start, long through, SnapshotInterval? shorter, CancellationToken cancellationToken)
     {
         var (interval, existing) = (new SnapshotInterval(start), new Dictionary<long, Attachment>());
         await history.ScanAsync(start + 1, through, header => interval.Add(header, existing), cancellationToken);
@@ -120,10 +121,16 @@ internal sealed class SnapshotInterval
         return state;
     }
 
-    private async Task<NodeState?> SnapshotAsync(NodeHistory history, CancellationToken cancellationToken) => Start == 0 ? NodeState.Initial
-        : NodeStateSnapshot.Read(await history.Journal.ReadSnapshotAtAsync(NodeStateSnapshot.Id, Start, cancellationToken)) is { } state && state.Ordering == Start
-            ? state with { Flows = NodeState.Initial.Flows }
-            : null;
+    private async Task<NodeState?> SnapshotAsync(NodeHistory history, CancellationToken cancellationToken)
+    {
+        if (Start == 0)
+        {
+            return NodeState.Initial;
+        }
+
+        var state = NodeStateSnapshot.Read(await history.Journal.ReadSnapshotAtAsync(NodeStateSnapshot.Id, Start, cancellationToken));
+        return state?.Ordering == Start ? state with { Flows = NodeState.Initial.Flows } : null;
+    }
 
     private static FoldedPort Fold(ReadOnlySpan<EventEnvelope> events, SharedTunnels decoder)
     {
