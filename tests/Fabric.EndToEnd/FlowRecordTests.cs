@@ -66,6 +66,13 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
     });
 
     [SkippableFact]
+    public Task Traffic_through_a_second_NIC_is_recorded_once() => lab.TestAsync(async () =>
+    {
+        using var shop = await Shop.CreateAsync(lab, "nics");
+        await SecondNicTraffic.CompareAsync(shop.Web);
+    });
+
+    [SkippableFact]
     public Task A_denial_names_its_rule_and_its_cause_after_policy_and_pods_are_gone() => lab.TestAsync(async () =>
     {
         using (var shop = await Shop.CreateAsync(lab, "denial"))

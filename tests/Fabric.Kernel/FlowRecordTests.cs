@@ -35,6 +35,13 @@ public sealed class FlowRecordTests(KernelLab lab)
         Assert.All(denied, record => Assert.Equal("NetworkPolicy default/closed", record.Flow.Ingress?.Policy));
     });
 
+    [SkippableFact]
+    public Task Traffic_through_a_second_NIC_is_recorded_once() => lab.RunAsync(async () =>
+    {
+        using var pod = await lab.AddPodAsync(lab.First, "two-nics");
+        await SecondNicTraffic.CompareAsync(pod);
+    });
+
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
     public Task An_external_client_of_a_node_port_is_recorded_once_under_its_own_address(bool v6) => lab.RunAsync(async () =>
