@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 
 namespace Fabric.Bench;
 
-/// <summary>How the page of a large cluster behaves in a real browser: its first picture, a drag of the ribbon of time, and memory.</summary>
+/// <summary>How the web UI of a large cluster behaves in a real browser: its first picture, a drag of the timeline, and memory.</summary>
 internal static class PageBenchmark
 {
     private const float PatienceMilliseconds = 180_000;
@@ -23,8 +23,11 @@ internal static class PageBenchmark
         }
         """;
 
-    /// <summary>Nothing has changed for a second, so the view is complete.</summary>
-    private const string Settled = "began => window.changed > began && performance.now() - window.changed > 1000 && window.changed - began";
+    /// <summary>Nothing is loading, and nothing has changed for a second, so the view is complete.</summary>
+    private const string Settled = """
+        began => window.changed > began && !document.querySelector('main [aria-busy=true]') && performance.now() - window.changed > 1000
+          && window.changed - began
+        """;
 
     /// <param name="folder">Where a cluster's journals are (<see cref="MadeUpCluster.WriteAsync"/>); null: they are made up for this run.</param>
     public static async Task RunAsync(Results results, string? folder, int rounds)
@@ -34,21 +37,23 @@ internal static class PageBenchmark
             Results.Progress($"page: skipped, {missing}");
             return;
         }
-        var made = folder is null ? Directory.CreateTempSubdirectory("fab-t") : null;
+        var made = Directory.CreateTempSubdirectory("fab-t");
         try
         {
-            if (made is not null)
-                await MadeUpCluster.Large.WriteAsync(made.FullName);
-            string[] journals = [.. Directory.GetFiles(folder ?? made!.FullName, "journal.db", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
-            await MeasureAsync(results, journals, rounds);
+            if (folder is null)
+                await MadeUpCluster.Large.WriteAsync(folder = made.CreateSubdirectory("journals").FullName);
+            string[] journals = [.. Directory.GetFiles(folder, "journal.db", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
+            await MeasureAsync(results, journals, rounds, "");
+            Results.Progress("page: writing flow records");
+            await MeasureAsync(results, MadeUpFlowRecords.Write(journals, made.CreateSubdirectory("records").FullName), rounds, "with flow records: ");
         }
         finally
         {
-            made?.Delete(recursive: true);
+            made.Delete(recursive: true);
         }
     }
 
-    private static async Task MeasureAsync(Results results, string[] journals, int rounds)
+    private static async Task MeasureAsync(Results results, string[] journals, int rounds, string variant)
     {
         var (starts, pictures, wholes, drags) = (new Samples(), new Samples(), new Samples(), new Samples());
         var worked = new Samples();
@@ -73,14 +78,14 @@ internal static class PageBenchmark
             window = Math.Max(window, Renderers());
             server = Math.Max(server, Resident(command.Pid));
         }
-        results.Add(new ResultRow("fabric ui, until it prints the link", "ms", starts.Median.TotalMilliseconds, null, null, "", null));
-        results.Add(new ResultRow("the link is opened, until timeline and nodes are there", "ms", pictures.Median.TotalMilliseconds, null, null, "", 2000));
-        results.Add(new ResultRow("the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", 2000));
-        results.Add(new ResultRow("processor time of fabric ui, until then", "ms", worked.Median.TotalMilliseconds, null, null, "", null));
-        results.Add(new ResultRow("the timeline is dragged, until all has followed", "ms",
+        results.Add(new ResultRow($"{variant}fabric ui, until it prints the link", "ms", starts.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow($"{variant}the link is opened, until timeline and nodes are there", "ms", pictures.Median.TotalMilliseconds, null, null, "", 2000));
+        results.Add(new ResultRow($"{variant}the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", 2000));
+        results.Add(new ResultRow($"{variant}processor time of fabric ui, until then", "ms", worked.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow($"{variant}the timeline is dragged, until all has followed", "ms",
             drags.Median.TotalMilliseconds, drags.P99.TotalMilliseconds, null, "", 500));
-        results.Add(new ResultRow("memory of the browser's window", "MB", window / 1e6, null, null, "", 300));
-        results.Add(new ResultRow("memory of fabric ui", "MB", server / 1e6, null, null, "", 400));
+        results.Add(new ResultRow($"{variant}memory of the browser's window", "MB", window / 1e6, null, null, "", 300));
+        results.Add(new ResultRow($"{variant}memory of fabric ui", "MB", server / 1e6, null, null, "", 400));
     }
 
     /// <summary>Drags to several moments of the day, as a person with a mouse does.</summary>
@@ -88,13 +93,13 @@ internal static class PageBenchmark
     {
         await page.EvaluateAsync(Observe);
         await page.WaitForFunctionAsync(Settled, 0);
-        var ribbon = (await page.GetByRole(AriaRole.Slider, new() { Name = "Moment" }).BoundingBoxAsync())!;
-        var (x, y) = (ribbon.X + ribbon.Width - 4, ribbon.Y + ribbon.Height / 2);
+        var timeline = (await page.GetByRole(AriaRole.Slider, new() { Name = "Moment" }).BoundingBoxAsync())!;
+        var (x, y) = (timeline.X + timeline.Width - 4, timeline.Y + timeline.Height / 2);
         foreach (var to in new[] { 0.8f, 0.3f, 0.55f, 0.15f })
         {
             await page.Mouse.MoveAsync(x, y);
             await page.Mouse.DownAsync();
-            x = ribbon.X + to * ribbon.Width;
+            x = timeline.X + to * timeline.Width;
             await page.Mouse.MoveAsync(x, y, new MouseMoveOptions { Steps = 10 });
             await page.Mouse.UpAsync();
             var began = await page.EvaluateAsync<double>("performance.now()");
