@@ -109,7 +109,7 @@ picture: ## Update the README's screenshot of the web UI, from the journals of a
 	@install -m 644 TestResults/pictures/page.png docs/page.png
 
 .PHONY: profile
-profile: node-deps build ## Record what agent and command compile while they run, for later builds to do it ahead
+profile: node-deps build ## Record what the programs compile while they run, for later builds to do it ahead
 	@$(MAKE) --no-print-directory -s node-deps K8S=1 $(DEMO)
 	@scripts/profile.sh
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records which generic code of .NET the agent and the command compile while they run, for the next build to do that ahead.
+# Records which generic code of .NET the agent, the command and the web UI compile while they run, for the next build to do that ahead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/step.sh
@@ -9,7 +9,7 @@ trap 'rm -rf "$logs"; step "removing the demo" dotnet "$demo" --down' EXIT
 
 record() {
   # What is compiled ahead already would be missing in the record, so the runtime is to pass over it.
-  env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;$(ls src | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
+  env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;fabric-ui;$(ls src | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
     DOTNET_JitStdOutFile="$logs/jit.txt" DOTNET_JitDisasmSummary=1 LD_PRELOAD="$logs/keep-log-open.so" "$@"
 }
 
@@ -25,13 +25,20 @@ start_again() {
   done
 }
 
+write() {
+  dotnet bench/Fabric.Profile/bin/Release/net10.0/Fabric.Profile.dll "$logs" "src/$1/bin/Release/net10.0/linux-x64/$2.dll" "src/$1/startup.mibc"
+}
+
 gcc -shared -fPIC -Wall -Werror -o "$logs/keep-log-open.so" bench/Fabric.Profile/keep-log-open.c
 step 'recording the demo on Kubernetes' record dotnet "$demo" --kubernetes
 step 'recording the demo' record dotnet "$demo" --keep
 step 'recording agents that start again' start_again
 step 'building the profile writer' dotnet build bench/Fabric.Profile -c Release -v q --nologo
-for program in Fabric.Node/fabric-node Fabric.Cli/fabric; do
-  project=src/${program%/*}
-  dotnet bench/Fabric.Profile/bin/Release/net10.0/Fabric.Profile.dll \
-    "$logs" "$project/bin/Release/net10.0/linux-x64/${program#*/}.dll" "$project/startup.mibc"
-done
+write Fabric.Node fabric-node
+write Fabric.Cli fabric
+
+# All processes write into one list, and the agent needs nothing of the web UI's.
+rm "$logs/jit.txt"
+step 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
+step 'recording the web UI' record dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll page --rounds 1
+write Fabric.Ui fabric-ui
