@@ -42,6 +42,7 @@ tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
 tests       tcpdump                      tcpdump
+tests       wireguard-tools              wg
 tests       nfdump                       nfcapd
 tests       fish                         fish
 tests       zsh                          zsh

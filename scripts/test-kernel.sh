@@ -6,7 +6,7 @@
 #
 #   quick     tests/Fabric.Kernel
 #   all       also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
-#   routing   the tests of routing modes and BGP, as Fabric.Kernel.Routing. They take so long in a guest that they get one of their own
+#   routing   the tests of routing, BGP and encryption, as Fabric.Kernel.Routing. They take so long in a guest that they get one of their own
 #
 #   KERNEL_FILTER=EXPRESSION   runs the tests that this filter of dotnet test selects, instead of the tier's
 set -euo pipefail
@@ -26,7 +26,7 @@ matrix=(
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,ServiceConnection,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests
 )
-routing=(Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp}Tests)
+routing=(Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp,Encryption,EncryptedOverlay}Tests)
 
 name_of() { if [ "$1" = routing ]; then echo Fabric.Kernel.Routing; else echo Fabric.Kernel; fi; }
 

@@ -12,5 +12,6 @@ internal static class StateSlices
         ServiceState.Empty,
         RoutingState.Empty,
         BgpState.Empty,
+        EncryptionState.Empty,
     ];
 }

@@ -10,6 +10,7 @@ internal static class HistoryFeatures
         new ServiceFlowOwner(),
         new EgressHistory(), new EgressTrace(),
         new RoutingHistory(), new BgpHistory(),
+        new EncryptionHistory(),
         new OvsCniHistory(),
     ];
 

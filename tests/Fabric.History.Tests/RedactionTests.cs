@@ -40,6 +40,7 @@ public sealed class RedactionTests
     [InlineData("node-egress/berlin")]
     [InlineData("node-routing/berlin")]
     [InlineData("node-bgp/berlin")]
+    [InlineData("node-encryption/berlin")]
     [InlineData("policies/berlin")]
     [InlineData("services/berlin")]
     [InlineData("tunnel/berlin")]

@@ -12,16 +12,17 @@ public sealed partial class PacketCapture : IDisposable
     private readonly string _file = Path.Combine(Path.GetTempPath(), $"{LabCleanup.UniqueName("capture")}.pcap");
     private readonly Process _tcpdump;
 
-    private PacketCapture(LabNamespace at, string device) => _tcpdump = Process.Start(new ProcessStartInfo("nsenter",
-        [$"--net={at.NetnsPath}", "tcpdump", "-i", device, "-n", "-Z", "root", "-s", "128", "-B", "8192", "--immediate-mode", "-U", "-w", _file])
+    private PacketCapture(LabNamespace at, string device, int bytes) => _tcpdump = Process.Start(new ProcessStartInfo("nsenter",
+        [$"--net={at.NetnsPath}", "tcpdump", "-i", device, "-n", "-Z", "root", "-s", $"{bytes}", "-B", "8192", "--immediate-mode", "-U", "-w", _file])
     {
         RedirectStandardError = true,
     })!;
 
     /// <summary>It captures when this returns.</summary>
-    public static async Task<PacketCapture> StartAsync(LabNamespace at, string device)
+    /// <param name="bytes">How much of each frame it keeps.</param>
+    public static async Task<PacketCapture> StartAsync(LabNamespace at, string device, int bytes = 128)
     {
-        var capture = new PacketCapture(at, device);
+        var capture = new PacketCapture(at, device, bytes);
         if (await capture._tcpdump.StandardError.ReadLineAsync() is var line && line?.Contains("listening on", StringComparison.Ordinal) == true)
             return capture;
         capture.Dispose();
@@ -34,6 +35,9 @@ public sealed partial class PacketCapture : IDisposable
         var frames = FrameLength().Matches(LabCommand.Run("tcpdump", "-Z", "root", "-nn", "-e", "-q", "-r", _file, filter));
         return (frames.Count, frames.Sum(frame => long.Parse(frame.Groups[1].Value, CultureInfo.InvariantCulture) - EthernetHeaderBytes));
     }
+
+    /// <summary>Whether any frame so far has these bytes.</summary>
+    public bool Contains(ReadOnlySpan<byte> bytes) => File.ReadAllBytes(_file).AsSpan().IndexOf(bytes) >= 0;
 
     public void Dispose()
     {

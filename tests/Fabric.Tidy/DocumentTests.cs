@@ -58,7 +58,7 @@ public sealed partial class DocumentTests
     {
         var (readme, alerts) = (Tree.Files.Single(file => file.Path == "README.md"), Tree.Ending("/alerts.yaml").Single());
         foreach (var alert in alerts.Text.Split("- alert: ").Skip(1))
-            Assert.Null(Broken(readme, Assert.Single(alert.Split("runbook_url: ")[1..]).Trim()));
+            Assert.Null(Broken(readme, Assert.Single(alert.Split("runbook_url: ")[1..]).Split('\n')[0]));
     }
 
     [Fact]

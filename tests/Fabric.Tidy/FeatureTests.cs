@@ -7,7 +7,7 @@ public sealed partial class FeatureTests
 {
     /// <summary>The folders and projects of optional features.</summary>
     private static readonly string[] Features =
-        ["Policies", "Services", "Addresses", "Egress", "Routing", "Bgp", "Traffic", "Compatibility", "OvsCni", "Fabric.Policy", "Fabric.Services"];
+        ["Policies", "Services", "Addresses", "Egress", "Routing", "Bgp", "Encryption", "Traffic", "Compatibility", "OvsCni", "Fabric.Policy", "Fabric.Services"];
 
     [Theory]
     [InlineData("Fabric.Datapath", "FlowPlan Reconciler FlowOrigins FlowSender FlowRefusal GatewayReconciler GatewayDevice GatewayPlan NodeFold")]

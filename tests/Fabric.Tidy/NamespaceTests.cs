@@ -8,11 +8,11 @@ public sealed partial class NamespaceTests
     /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
-        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Routing", "Traffic", "Features"],
+        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Routing", "Encryption", "Traffic", "Features"],
         ["Fabric.Node"] =
         [
             "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Connections",
-            "Policies", "Services", "Egress", "Routing", "Bgp", "Traffic", "Install", "Checks", "Agent",
+            "Policies", "Services", "Egress", "Routing", "Bgp", "Encryption", "Traffic", "Install", "Checks", "Agent",
         ],
     };
 

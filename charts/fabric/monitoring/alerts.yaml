@@ -117,3 +117,31 @@ groups:
         annotations:
           summary: "The agent on {{ $labels.instance }} is too old to read the cluster store."
           runbook_url: docs/install/upgrade.md#finalize
+  - name: fabric-encryption
+    rules:
+      - alert: FabricEncryptionIncomplete
+        expr: fabric_encryption_healthy == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Encryption on {{ $labels.instance }} is not as configured. fabric status there names the cause."
+          runbook_url: docs/guides/encryption.md#troubleshooting
+      - alert: FabricWireGuardHandshakesFail
+        expr: fabric_encryption_peers_without_handshake > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no WireGuard handshake with {{ $value }} nodes."
+          runbook_url: docs/guides/encryption.md#troubleshooting
+      - alert: FabricPlaintextRefused
+        expr: increase(fabric_encryption_refused_packets_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Strict mode on {{ $labels.instance }} has dropped plaintext that it {{ $labels.direction }}."
+          runbook_url: docs/guides/encryption.md#troubleshooting
+      - alert: FabricEncryptionInterrupted
+        expr: increase(fabric_encryption_interruptions_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The routes or rules of encryption were missing on {{ $labels.instance }}. The agent has restored them."
+          runbook_url: docs/guides/encryption.md#troubleshooting

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Direct routing and BGP, as a node's agent reports them. A node that uses neither has no result.</summary>
+/// <summary>Direct routing, BGP and encryption, as a node's agent reports them. A node that uses none of them has no result.</summary>
 internal static class RoutingChecks
 {
     public static IEnumerable<CheckResult> Of(string node, NodeNetworkStatus status) => status.Conditions.Select(condition => condition switch
@@ -13,6 +13,8 @@ internal static class RoutingChecks
         { Type: "DirectRouting" } => CheckResult.Warn("direct-routing", $"{condition.Message}", $"kubectl fabric --node {node} mesh"),
         { Type: "BGPEstablished", Status: "True" } => CheckResult.Pass("bgp", $"{condition.Message}"),
         { Type: "BGPEstablished" } => CheckResult.Fail("bgp", $"{condition.Message}", $"kubectl fabric --node {node} bgp"),
+        { Type: "Encrypted", Status: "True" } => CheckResult.Pass("encryption", $"{condition.Message}"),
+        { Type: "Encrypted" } => CheckResult.Fail("encryption", $"{condition.Message}", $"kubectl fabric --node {node} mesh"),
         _ => null,
     }).OfType<CheckResult>().Select(result => result with { Node = node });
 }

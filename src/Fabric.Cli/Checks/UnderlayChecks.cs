@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -7,7 +8,7 @@ internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay 
 /// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
 internal sealed class UnderlayChecks(CheckRun run)
 {
-    private const string OverlayPort = "overlay-port", AgentPort = "agent-port", PathMtu = "underlay-mtu";
+    private const string OverlayPort = "overlay-port", AgentPort = "agent-port", PathMtu = "underlay-mtu", WireGuardPorts = "wireguard-ports";
 
     public async Task<List<CheckResult>> RunAsync(UnderlayHost[] hosts)
     {
@@ -32,7 +33,8 @@ internal sealed class UnderlayChecks(CheckRun run)
         // With several NICs, a reply from the wildcard address could have another source than the request went to.
         Listener[] listeners =
         [
-            .. underlay.Addresses.Select(address => new Listener(IsUdp: true, underlay.OverlayPort, address))
+            .. (underlay.WireGuardPorts ?? []).Prepend(underlay.OverlayPort)
+                .SelectMany(_ => underlay.Addresses, (port, address) => new Listener(IsUdp: true, port, address))
                 .Concat(underlay.OtherPorts.Prepend(underlay.AgentPort).Select(port => new Listener(IsUdp: false, port))).Where(listener => listener.Port > 0),
         ];
         var errors = (await session.ListenAsync(listeners, run.Interrupted)).ListenerErrors;
@@ -73,6 +75,16 @@ internal sealed class UnderlayChecks(CheckRun run)
             : CheckResult.Fail(AgentPort, $"TCP port {peer.AgentPort} of {target} is blocked: {tcp.Error}",
                 $"allow TCP port {peer.AgentPort} between all nodes"),
         ];
-        return found.Select(result => result with { Node = from.Node });
+        return found.Concat(await SendToWireGuardAsync(session, address, peer.WireGuardPorts ?? [], target)).Select(result => result with { Node = from.Node });
+    }
+
+    private async Task<CheckResult[]> SendToWireGuardAsync(ProbeSession session, IpAddress address, ImmutableArray<int> ports, string target)
+    {
+        if (ports.IsEmpty)
+            return [];
+        var results = await session.SendAsync([.. ports.Select(port => new Probe(ProbeKind.Udp, address, port))], run.Interrupted);
+        var (all, blocked) = ($"{ports[0]} to {ports[^1]}", string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First)));
+        return [blocked.Length == 0 ? CheckResult.Pass(WireGuardPorts, $"UDP {all} are open between nodes")
+            : CheckResult.Fail(WireGuardPorts, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {all} between all nodes")];
     }
 }

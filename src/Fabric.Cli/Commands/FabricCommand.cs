@@ -144,6 +144,7 @@ internal static class FabricCommand
         root.Add(operations.Node());
         root.Add(operations.Upgrade());
         root.Add(operations.Cidr());
+        root.Add(new EncryptionCommand(common, operations, (command, lines) => examples[command] = lines).Make());
         root.Add(operations.Network(Answer(common, "list", "Lists the virtual networks.",
             AdminPaths.Networks, json => json.NetworksAnswer, Tables.Networks)));
         var version = new Command("version", "Shows the version of this command. fabric status shows the agent's.");

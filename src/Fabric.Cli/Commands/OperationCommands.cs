@@ -72,7 +72,8 @@ internal sealed partial class OperationCommands(CommonOptions common, Action<Com
         return command;
     }
 
-    private Command Make(string name, string promise, string path,
+    /// <summary>A command that posts its parameters to the agent, and prints what was done.</summary>
+    public Command Make(string name, string promise, string path,
         Func<ParseResult, IEnumerable<(string Name, string? Value)>> parameters, params string[] examples)
     {
         var command = new Command(name, promise);

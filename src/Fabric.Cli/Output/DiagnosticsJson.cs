@@ -14,6 +14,7 @@ namespace Fabric.Cli;
 [JsonSerializable(typeof(BundleOpened))]
 [JsonSerializable(typeof(OperationAnswer))]
 [JsonSerializable(typeof(SilentNode))]
+[JsonSerializable(typeof(EncryptionReport))]
 [JsonSerializable(typeof(ReplayStep))]
 [JsonSerializable(typeof(ReplaySummary))]
 [JsonSerializable(typeof(ScratchMade))]

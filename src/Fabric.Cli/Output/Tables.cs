@@ -70,6 +70,7 @@ internal static class Tables
         table.Write(output);
         foreach (var path in a.Peers.SelectMany(p => p.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
             output.Write($"{path}\n");
+        EncryptionView.Write(a, output);
 
         static string[] If(bool isShown, string cell) => isShown ? [cell] : [];
     }

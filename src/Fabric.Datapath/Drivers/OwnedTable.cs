@@ -36,14 +36,12 @@ internal sealed partial class OwnedTable(string name) : IDisposable
         return true;
     }
 
-    /// <summary>
-    /// The table as nft prints it, with the elements of sets in order, except for those that packets add; empty if it is missing.
-    /// </summary>
-    private string Listing()
+    /// <summary>The table as nft prints it, with the elements of sets in order; empty if it is missing.</summary>
+    public string Read()
     {
         try
         {
-            return Added().Replace(_nftables.Run($"list table {name}"), "");
+            return _nftables.Run($"list table {name}");
         }
         catch (NftablesException)
         {
@@ -52,7 +50,10 @@ internal sealed partial class OwnedTable(string name) : IDisposable
         }
     }
 
-    [GeneratedRegex(@"(?<=flags dynamic[^{}]*)\s+elements = \{[^}]*\}")]
+    /// <summary>The table without the set elements and counts that packets add.</summary>
+    private string Listing() => Added().Replace(Read(), "");
+
+    [GeneratedRegex(@"(?<=flags dynamic[^{}]*)\s+elements = \{[^}]*\}|packets \d+ bytes \d+")]
     private static partial Regex Added();
 
     public void Dispose() => _nftables.Dispose();

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Egress;
+using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Routing;
@@ -57,5 +58,6 @@ public sealed record FeatureSet
     [
         .. EgressRoutes.Reconcile(host, []),
         .. DirectRoutes.Remove(host),
+        .. WireGuardRoutes.Remove(host),
     ];
 }

@@ -23,7 +23,8 @@ internal sealed record RoutingHostSetup(
         (object? Routing, object? Tunnels, bool AreAllDirect) seen = default;
         return state =>
         {
-            if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge)
+            // Direct packets would enter the bridge before the rules of strict encryption see them.
+            if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge || state.Encryption.Mode == EncryptionMode.Strict)
                 return s_off;
             if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels))
                 seen = (state.Routing, state.Tunnels, state.Tunnels.Values.All(t => t.PodCidrs.All(cidr => state.Routing.IsDirect(t.Peer, cidr))));

@@ -26,8 +26,9 @@ public static class PeerAnswers
                     t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, states.GetValueOrDefault(t.Peer, "open"),
                     since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer),
                     network is null && at.State.Routing.Mode != RoutingMode.Tunnel
-                        ? [.. t.PodCidrs.Select(cidr => at.State.Routing.PathTo(t.Peer, cidr)).OfType<PeerRoute>()] : null)),
-            ], at.AsOf);
+                        ? [.. t.PodCidrs.Select(cidr => at.State.Routing.PathTo(t.Peer, cidr)).OfType<PeerRoute>()] : null,
+                    EncryptionHistory.OfPeer(at.State.Encryption, t.Peer))),
+            ], at.AsOf, EncryptionHistory.OfNode(at.State.Encryption));
     }
 
     /// <summary>The error text for a network that the node is not in.</summary>

@@ -66,7 +66,8 @@ public sealed partial class Redaction
         ("name", "frontends" or "holder") => Known("service", text),
         ("added" or "left", "payload") or ("nodes", "state") or ("among", _) => Node(text),
         _ when ServiceEndpoint.TryParse(text, null, out var endpoint) => $"{endpoint with { Address = pseudonyms.Address(endpoint.Address) }}",
-        ("node" or "peer", _) => Node(text),
+        ("node" or "peer" or "removedPeers" or "affectedPeers", _) => Node(text),
+        ("publicKey" or "ownKey" or "peerKey" or "expiredKey", _) => text,
         ("uid" or "nodeUid" or "peerUid" or "objectUid", _) => Id(text),
         ("set" or "removedSets" or "peers", _) => PeerSet(text),
         ("freedPods", _) => PodKey(text),
@@ -80,7 +81,7 @@ public sealed partial class Redaction
     private string Key(string key, string owner) => owner switch
     {
         _ when IpAddress.TryParse(key, null, out _) => Address(key),
-        "barred" or "failed" or "members" or "joined" => Node(key),
+        "barred" or "failed" or "members" or "joined" or "byPeer" => Node(key),
         // The cluster's states have nodes' uids there, and a port's state has streams.
         "former" or "assigned" or "holdings" when !key.Contains('/') => Id(key),
         "ports" => Stream(new PersistenceId("port", key)).Key,

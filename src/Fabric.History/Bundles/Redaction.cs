@@ -85,7 +85,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 
     private static bool IsPerNode(PersistenceId stream) =>
         stream.Kind is "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind
-            or RoutingChanged.StreamKind or BgpEvent.StreamKind;
+            or RoutingChanged.StreamKind or BgpEvent.StreamKind or EncryptionEvent.StreamKind;
 
     private string Node(string name) => Known("node", name);
 

@@ -17,7 +17,7 @@ public static class EventNames
         .. new[]
         {
             "policies-changed", "egress-changed", "routing-changed", "bgp-session-changed", "bgp-routes-changed", "agent-joined", "agent-unreachable",
-            "agent-reachable", "agent-gone",
+            "agent-reachable", "agent-gone", "encryption-changed", "encryption-interrupted",
         }.Select(name => (name, "cluster-event-observed", $"\"manifest\":\"{name}/1\"")),
     ];
 

@@ -175,7 +175,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         _ => null,
     };
 
-    private static string PathOf(JourneyEnd.LeftFor left) => left.IsDirect ? "the direct route" : "the tunnel";
+    private static string PathOf(JourneyEnd.LeftFor left) => left.IsDirect ? "the direct route" : left.IsEncrypted ? "the encrypted tunnel" : "the tunnel";
 
     private static NodeName? PeerAt(PastNode node, IpAddress vtep) =>
         node.State.Tunnels.Values.Concat(node.State.NetworkTunnels.Values).FirstOrDefault(t => t.Vteps.Contains(vtep))?.Peer;

@@ -37,6 +37,9 @@ public abstract record JourneyEnd
         /// <summary>Whether the host routes it there without encapsulation.</summary>
         public bool IsDirect { get; init; }
 
+        /// <summary>Whether WireGuard carries the tunnel.</summary>
+        public bool IsEncrypted { get; init; }
+
         public override string ToString() => Peer is { } peer
             ? Onward is not null ? $"sent by {Node.Name} to {peer} ({Vtep}), where it {Onward}" : $"sent by {Node.Name} to {peer} ({Vtep}); give that node's --journal too to follow it there"
             : $"sent by {Node.Name} to the VTEP {Vtep}, where no peer is known";
@@ -56,6 +59,12 @@ public abstract record JourneyEnd
 
         public override string ToString() => $"dropped on {Node.Name}"
             + ((TrackerFault ?? Ruling?.Reason ?? Reason) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
+    }
+
+    /// <summary>It passed a node's flows, and the node's host drops it.</summary>
+    public sealed record Refused(PastNode Node, string Reason) : JourneyEnd
+    {
+        public override string ToString() => $"dropped on {Node.Name}: {Reason}";
     }
 
     /// <summary>Its end is unknown: a flow has an action that can't be followed, or the packet goes where the journal explains nothing.</summary>

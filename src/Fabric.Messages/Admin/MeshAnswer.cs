@@ -6,6 +6,7 @@ namespace Fabric.Messages;
 /// <param name="Vteps">This node's own.</param>
 /// <param name="PodCidrs">This node's own.</param>
 /// <param name="Overlay">Null until the bridge is configured.</param>
+/// <param name="Encryption">Null if the node has none.</param>
 public sealed record MeshAnswer(
     DateTimeOffset At,
     NodeName Node,
@@ -14,7 +15,8 @@ public sealed record MeshAnswer(
     ImmutableArray<IpAddress> Vteps,
     ImmutableArray<Cidr> PodCidrs,
     ImmutableArray<PeerEntry> Peers,
-    AsOfAnswer? AsOf = null) : IMomentAnswer;
+    AsOfAnswer? AsOf = null,
+    NodeEncryption? Encryption = null) : IMomentAnswer;
 
 /// <summary>The way to one peer.</summary>
 /// <param name="State">The peer's membership state; "open" when membership is not known.</param>
@@ -25,4 +27,4 @@ public sealed record MeshAnswer(
 /// <param name="Paths">Those of its pod CIDRs that have been probed; null in the routing mode tunnel.</param>
 public sealed record PeerEntry(
     NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs, string State, DateTimeOffset? Since,
-    string? Bfd = null, ImmutableArray<PeerRoute>? Paths = null);
+    string? Bfd = null, ImmutableArray<PeerRoute>? Paths = null, PeerEncryption? Encryption = null);

@@ -12,8 +12,10 @@ public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderla
 /// <param name="OverlayPort">0 for GRE.</param>
 /// <param name="AgentPort">The TCP port for other agents; 0 if there is none.</param>
 /// <param name="OtherPorts">The TCP ports of metrics and health checks.</param>
+/// <param name="WireGuardPorts">The UDP ports of encryption; null without it.</param>
 public sealed record NodeUnderlay(
-    ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts);
+    ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts,
+    ImmutableArray<int>? WireGuardPorts = null);
 
 /// <summary>What <c>fabric-node dry-run</c> prints: how this version would change a node's bridge.</summary>
 /// <param name="From">The version of the agent that wrote the journal last.</param>

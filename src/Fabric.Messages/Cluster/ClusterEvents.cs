@@ -48,5 +48,9 @@ public static class ClusterEvents
         .Add("egress-set/1", ClusterEventJson.Default.EgressSet, level: 2)
         .Add("egress-removed/1", ClusterEventJson.Default.EgressRemoved, level: 2)
         .Add("egress-numbers-rested/1", ClusterEventJson.Default.EgressNumbersRested, level: 2)
+        .Add("keys-published/1", EncryptionJson.Default.KeysPublished, level: 3)
+        .Add("keys-withdrawn/1", EncryptionJson.Default.KeysWithdrawn, level: 3)
+        .Add("key-rotation-requested/1", EncryptionJson.Default.KeyRotationRequested, level: 3)
+        .Add("encryption-mtu-changed/1", EncryptionJson.Default.EncryptionMtuChanged, level: 3)
         .Build();
 }

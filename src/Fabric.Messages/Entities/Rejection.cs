@@ -60,6 +60,9 @@ public enum RejectionCode
     VniInUse,
     VnisExhausted,
     ZonesExhausted,
+
+    // Encryption.
+    KeyInUse,
 }
 
 /// <summary>The codes' texts in journals and answers. A text that was ever written never changes.</summary>
@@ -111,6 +114,7 @@ public static class RejectionCodes
         RejectionCode.VniInUse => "vni-in-use",
         RejectionCode.VnisExhausted => "vnis-exhausted",
         RejectionCode.ZonesExhausted => "zones-exhausted",
+        RejectionCode.KeyInUse => "key-in-use",
     };
 
     /// <exception cref="FormatException">No version up to this one has such a code.</exception>

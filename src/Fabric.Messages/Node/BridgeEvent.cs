@@ -37,6 +37,10 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public int? DirectMtuBytes { get; init; }
 
+        /// <summary>By how much <see cref="MtuBytes"/> is lowered to leave room for WireGuard.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public int EncryptionOverheadBytes { get; init; }
+
         /// <summary>The MTU of the gateway, and of pods on the default network.</summary>
         [JsonIgnore]
         public int PodMtuBytes => DirectMtuBytes ?? MtuBytes;
@@ -57,7 +61,7 @@ public abstract record BridgeEvent : IEvent
                 == (other.Bridge, other.DatapathType, other.PipelineVersion, other.Gateway, other.GatewayMac, other.GatewayOfPort, other.TunnelPort)
             && (TunnelOfPort, Overlay, OverlayPort, Vni, MtuBytes, ConntrackZone, SetsTunnelSource)
                 == (other.TunnelOfPort, other.Overlay, other.OverlayPort, other.Vni, other.MtuBytes, other.ConntrackZone, other.SetsTunnelSource)
-            && (HasTunnelChecksums, DirectMtuBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes)
+            && (HasTunnelChecksums, DirectMtuBytes, EncryptionOverheadBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes, other.EncryptionOverheadBytes)
             && ClusterCidrs.SequenceEqual(other.ClusterCidrs) && PodCidrs.SequenceEqual(other.PodCidrs) && Vteps.SequenceEqual(other.Vteps)
             && (ServiceCidrs ?? []).SequenceEqual(other.ServiceCidrs ?? []) && (NodeAddresses ?? []).SequenceEqual(other.NodeAddresses ?? []);
 

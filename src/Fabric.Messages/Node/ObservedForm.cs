@@ -17,6 +17,8 @@ internal static class ObservedForm
         [RoutingChanged.Manifest] = RoutingJson.Default.RoutingChanged,
         [BgpSessionChanged.Manifest] = BgpJson.Default.BgpSessionChanged,
         [BgpRoutesChanged.Manifest] = BgpJson.Default.BgpRoutesChanged,
+        [EncryptionChanged.Manifest] = EncryptionJson.Default.EncryptionChanged,
+        [EncryptionInterrupted.Manifest] = EncryptionJson.Default.EncryptionInterrupted,
     };
 
     public static IObservedEvent Read(ClusterEventObserved copy)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux.State;
@@ -56,11 +57,11 @@ public sealed partial class Agent
         var vteps = await VtepsAsync(directory, api, cancellationToken);
         var withAddresses = options with { UnderlayAddresses = vteps };
         var (narrowest, widest, _) = Underlay.Mtu(vteps, peers);
-        var most = widest.MtuBytes - withAddresses.OverheadBytes;
+        var most = (options.Encryption.IsOn ? WireGuardLayout.MaxPayloadBytes(widest.MtuBytes, vteps) : widest.MtuBytes) - withAddresses.OverheadBytes;
         if (options.MtuBytes > most)
         {
-            throw new AgentException($"--mtu {options.MtuBytes}: with {options.Overlay.ToString().ToLowerInvariant()} at most {most} bytes "
-                + $"fit through {widest.Name}; larger packets would vanish");
+            throw new AgentException($"--mtu {options.MtuBytes}: with {options.Overlay.ToString().ToLowerInvariant()}"
+                + $"{(options.Encryption.IsOn ? " and WireGuard" : "")} at most {most} bytes fit through {widest.Name}; larger packets would vanish");
         }
         return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? narrowest.MtuBytes - withAddresses.OverheadBytes,
             BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsSource(vteps, peers) };

@@ -10,6 +10,7 @@ using Fabric.Node.Compatibility.Ovn4nfv;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Connections;
 using Fabric.Node.Egress;
+using Fabric.Node.Encryption;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
 using Fabric.Node.Kubernetes;
@@ -29,7 +30,7 @@ internal static class AgentFeatures
     /// <summary>Registers the features that use the machine only through registered services. The simulation runs this same list.</summary>
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddControlPlane().AddCluster().AddAddresses().AddDirectRouting();
+        services.AddControlPlane().AddCluster().AddAddresses().AddDirectRouting().AddEncryption();
         if (options.Kubernetes is not null)
         {
             services.AddKubernetes();
@@ -46,7 +47,7 @@ internal static class AgentFeatures
     public static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddMachine().AddHostWatch().AddLinen().AddVSwitch();
-        services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>().AddBgp(options.Bgp);
+        services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>().AddBgp(options.Bgp).AddWireGuard();
         services.AddOvsCni(options);
         services.AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         if (options.MetricsAddress is not null)

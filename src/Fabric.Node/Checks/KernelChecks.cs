@@ -22,7 +22,11 @@ internal static class KernelChecks
         const string Name = "kernel-modules";
         if (!DatapathTypes.IsKernel(options.DatapathType))
             return CheckResult.Pass(Name, $"Linux {release}; the userspace datapath needs no module");
-        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }];
+        string[] needed =
+        [
+            "openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" },
+            .. options.Encryption.IsOn ? ["wireguard"] : Array.Empty<string>(),
+        ];
         // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
         var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Find($"/lib/modules/{release}/{file}")).OfType<string>()
             .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();
@@ -30,7 +34,7 @@ internal static class KernelChecks
         return missing.Length == 0
             ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
             : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
-                "install your distribution's extra kernel modules, or use the userspace datapath (datapath-type: netdev)");
+                "install your distribution's extra kernel modules" + (options.Encryption.IsOn ? "" : ", or use the userspace datapath (datapath-type: netdev)"));
     }
 
     public static CheckResult Nftables()

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath;
+using Fabric.Datapath.Encryption;
 using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
@@ -37,12 +38,14 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
     private CheckResult PodMtu(ImmutableArray<IpAddress> addresses)
     {
         const string Name = "mtu";
-        var overhead = (options with { UnderlayAddresses = addresses }).OverheadBytes;
         var path = Mtu(addresses, peers).Narrowest;
+        var overhead = (options with { UnderlayAddresses = addresses }).OverheadBytes
+            + (options.Encryption.IsOn ? path.MtuBytes - WireGuardLayout.MaxPayloadBytes(path.MtuBytes, addresses) : 0);
         var mtu = options.MtuBytes ?? path.MtuBytes - overhead;
         Underlay = new NodeUnderlay(addresses, Math.Min(mtu + overhead, path.MtuBytes), overhead, options.OverlayPort,
             options.UsesRemoting ? options.RemotingAddress?.Port ?? NodeOptions.RemotingPort : 0,
-            [.. ((IPEndPoint?[])[options.MetricsAddress, options.HealthAddress]).OfType<IPEndPoint>().Select(e => e.Port)]);
+            [.. ((IPEndPoint?[])[options.MetricsAddress, options.HealthAddress]).OfType<IPEndPoint>().Select(e => e.Port)],
+            options.Encryption.IsOn ? [.. Enumerable.Range(options.Encryption.Port, WireGuardLayout.DeviceCount)] : null);
         return mtu + overhead > path.MtuBytes
             ? CheckResult.Fail(Name, $"pods' packets of {mtu} bytes don't fit through {path.Name}",
                 $"set mtu to auto, or to at most {path.MtuBytes - overhead}")

@@ -17,7 +17,8 @@ internal static class CniFeature
         .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>().State));
 
     private static CniSettings SettingsOf(NodeParameters node, NodeState state) => new(
-        node.Options.Bridge.Value, node.Network, node.MtuBytes, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
+        node.Options.Bridge.Value, node.Network, node.MtuBytes - (state.Bridge.Configured?.EncryptionOverheadBytes ?? 0), node.BootId,
+        node.PoolsFor(state.PodCidrs), state.PodCidrs,
         [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
     {
         DirectMtuBytes = node.Options.RoutingMode == RoutingMode.Tunnel ? null : state.Bridge.Configured?.DirectMtuBytes,

@@ -86,7 +86,7 @@ internal static class CniOutcomes
                 or RejectionCode.ClusterCidrInvalid or RejectionCode.PodCidrsExhausted
                 or RejectionCode.AssignmentsOutdated or RejectionCode.SourceFixed or RejectionCode.SourceUnknown or RejectionCode.MeshNotOpen
                 or RejectionCode.MeshOpenOtherwise or RejectionCode.NetworkExists or RejectionCode.NetworkInvalid or RejectionCode.NetworkInUse
-                or RejectionCode.VniInUse or RejectionCode.VnisExhausted => CniErrors.TryAgainLater(
+                or RejectionCode.VniInUse or RejectionCode.VnisExhausted or RejectionCode.KeyInUse => CniErrors.TryAgainLater(
                     $"{attachment} could not be attached (its stage was {known.Stage.ToString().ToLowerInvariant()}): {reason.Message}", correlation),
         };
     }

@@ -74,9 +74,12 @@ public static class NodeAnswers
 
     /// <param name="network">A virtual network that the node is in; null for the default one.</param>
     public static MeshAnswer Mesh(
-        NodeFacts facts, IReadOnlyDictionary<NodeName, DateTimeOffset> since, NetworkEvent.NetworkJoined? network = null) =>
-        PeerAnswers.Mesh(facts.Now, facts.Cluster?.Members ?? [], since, network,
+        NodeFacts facts, IReadOnlyDictionary<NodeName, DateTimeOffset> since, NetworkEvent.NetworkJoined? network = null)
+    {
+        var mesh = PeerAnswers.Mesh(facts.Now, facts.Cluster?.Members ?? [], since, network,
             peer => facts.Paths.TryGetValue(peer, out var path) ? path.State ?? "starting" : null);
+        return mesh with { Peers = [.. mesh.Peers.Select(peer => facts.PeerDetails.Aggregate(peer, (entry, add) => add(entry)))] };
+    }
 
     private static ImmutableArray<string> Conditions(NodeFacts facts)
     {

@@ -46,6 +46,9 @@ public sealed record NodeFacts(
     /// <summary>How full the connection tracker is; null while that is not known.</summary>
     public TrackerLoad? Tracker { get; init; }
 
+    /// <summary>Each adds to a peer in <c>fabric mesh</c> what a feature knows and the journal does not.</summary>
+    public ImmutableArray<Func<PeerEntry, PeerEntry>> PeerDetails { get; init; } = [];
+
     /// <summary>The problems that features report in <c>fabric status</c>.</summary>
     public ImmutableArray<string> Conditions { get; private init; } = [];
 

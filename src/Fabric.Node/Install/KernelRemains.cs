@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
@@ -9,10 +10,10 @@ using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.Node.Install;
 
-/// <summary>What agents have left in the kernel: host ends of pod links, VLAN interfaces, virtual IPs, routing rules, and nftables tables.</summary>
+/// <summary>What agents have left in the kernel: host ends of pod links, VLAN and WireGuard devices, virtual IPs, routing rules, and nftables tables.</summary>
 internal sealed class KernelRemains : IDisposable
 {
-    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "netdev fabric-direct", "inet fabric-addresses"];
+    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "netdev fabric-direct", "inet fabric-addresses", "inet fabric-encryption"];
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
 
@@ -55,5 +56,6 @@ internal sealed class KernelRemains : IDisposable
     public void Dispose() => _host.Dispose();
 
     private static bool IsOurs(Link link) =>
-        LinkAlias.TryParse(link.Alias, out _) || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup or VlanInterfaces.Group;
+        LinkAlias.TryParse(link.Alias, out _)
+            || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup or VlanInterfaces.Group or WireGuardLayout.Group;
 }

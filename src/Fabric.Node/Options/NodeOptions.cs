@@ -38,7 +38,10 @@ public sealed record NodeOptions
     /// <summary>Empty if the addresses are determined at start.</summary>
     public required ImmutableArray<IpAddress> UnderlayAddresses { get; init; }
 
-    public RoutingMode RoutingMode { get; init; }
+    /// <summary>The mode in effect. WireGuard carries tunnels, so an encrypting node tunnels to every peer.</summary>
+    public RoutingMode RoutingMode { get => Encryption is { IsOn: true } ? RoutingMode.Tunnel : field; init; }
+
+    public EncryptionOptions Encryption { get; init; } = EncryptionOptions.Off;
 
     public BgpOptions Bgp { get; init; } = BgpOptions.Off;
 

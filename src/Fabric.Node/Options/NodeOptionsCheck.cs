@@ -33,6 +33,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             UnderlayAddresses = _values.Addresses("underlay-address"),
             RoutingMode = Enum.Parse<RoutingMode>(_values.OneOf("routing-mode", "tunnel", "hybrid", "native"), ignoreCase: true),
             Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(_values.OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), _values.AbsolutePath("bgp-dir"), _values.Number("bgp-table", 1, 252)),
+            Encryption = EncryptionOptions.Read(raw, errors),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
             ServiceCidrs = _values.Cidrs("service-cidr", required: false),
@@ -139,6 +140,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("services")}: Services are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
         if (options.Bgp.Speaker != BgpSpeakerKind.Off && options.Kubernetes is null)
             errors.Add($"{raw.Source("bgp")}: BGPAdvertisements are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
+        foreach (var conflict in options.Encryption.Conflicts(options, raw))
+            errors.Add(conflict);
         if (options.UsesBfd && options.Vni == Vni.OfPaths)
             errors.Add($"{raw.Source("vni")}: {options.Vni} is the VNI of BFD's packets; choose another one, or --bfd off");
         // Otherwise an agent that restarts slowly would take its node out of the mesh.

@@ -7,16 +7,17 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Routing;
 
-/// <summary>Gives running pods on the default network the MTU of a new routing mode. A pod whose configuration asks for another MTU keeps it.</summary>
+/// <summary>Gives running pods a new MTU. A pod whose configuration asks for another MTU keeps it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class PodMtuReconciler(IDirectNetwork network, LinkReconciler links, NodeFold fold, IEntityHost host, AgentLog log)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
+    /// <param name="isAffected">Selects the attachments on Fabric's bridge that follow.</param>
     /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
     /// <exception cref="Datapath.Drivers.KernelException">The kernel refuses.</exception>
-    public async Task<bool> ChangeAsync(int fromBytes, int toBytes, CancellationToken cancellationToken)
+    public async Task<bool> ChangeAsync(int fromBytes, int toBytes, Func<PortEvent.AttachmentRequested, bool> isAffected, CancellationToken cancellationToken)
     {
         if (fromBytes == toBytes)
             return true;
@@ -26,7 +27,7 @@ internal sealed class PodMtuReconciler(IDirectNetwork network, LinkReconciler li
 
         IEnumerable<PortState> Following() => fold.State.Ports.Values.Where(port =>
             port is { Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready, IsOrphaned: false }
-            && port.Request is { Virtual: null, UserBridge: null } request && (request.MtuBytes == fromBytes || request.MtuBytes == toBytes));
+            && port.Request is { UserBridge: null } request && isAffected(request) && (request.MtuBytes == fromBytes || request.MtuBytes == toBytes));
     }
 
     private async Task ChangeAsync(PortState port, int fromBytes, int toBytes, CancellationToken cancellationToken)

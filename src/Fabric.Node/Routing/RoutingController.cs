@@ -62,7 +62,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenSetAsync(cancellationToken);
-        if (_journal.State.Mode == RoutingMode.Tunnel && !await pods.ChangeAsync(bridge.MtuBytes, mtu, cancellationToken))
+        if (_journal.State.Mode == RoutingMode.Tunnel && !await pods.ChangeAsync(bridge.MtuBytes, mtu, IsOnDefaultNetwork, cancellationToken))
             return null;
         if (_journal.State.Mode != _mode)
             return await WriteAsync([]);
@@ -77,8 +77,11 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
             _allUpSince = time.GetTimestamp();
         if (time.GetElapsedTime(_allUpSince) < PathProber.DetectionTime(fold.State))
             return null;
-        return await pods.ChangeAsync(bridge.PodMtuBytes, bridge.MtuBytes, cancellationToken) ? await SetDirectMtuAsync(bridge, null) : null;
+        return await pods.ChangeAsync(bridge.PodMtuBytes, bridge.MtuBytes, IsOnDefaultNetwork, cancellationToken)
+            ? await SetDirectMtuAsync(bridge, null) : null;
     }
+
+    private static bool IsOnDefaultNetwork(PortEvent.AttachmentRequested request) => request.Virtual is null;
 
     private async Task<string?> SetDirectMtuAsync(BridgeEvent.BridgeConfigured bridge, int? mtu) =>
         await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetDirectMtu(mtu), new AskContext(CorrelationId.None, WriteTimeout))

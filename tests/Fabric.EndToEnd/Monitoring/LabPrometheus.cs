@@ -37,6 +37,10 @@ internal sealed class LabPrometheus : IDisposable
 
     public static string Alerts { get; } = Path.Combine(HelmTool.Chart, "monitoring", "alerts.yaml");
 
+    /// <summary>The names of a group's alerts, in order.</summary>
+    public static IEnumerable<string> AlertsOf(string group) => KubernetesApi.Manifest.Read(File.ReadAllText(Alerts)).Single()["groups"]!.AsArray()
+        .Single(g => $"{g!["name"]}" == group)!["rules"]!.AsArray().Select(rule => $"{rule!["alert"]}").Order(StringComparer.Ordinal);
+
     /// <summary>The names of the alerts that fire.</summary>
     public IReadOnlyList<string> Firing() => [.. Query("ALERTS").Select(series => $"{series!["metric"]!["alertname"]}")];
 

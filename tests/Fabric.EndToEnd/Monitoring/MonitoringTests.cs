@@ -64,8 +64,8 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await AppendUnknownEventAsync();
         MustFire("FabricStreamStalled");
 
-        var alerts = KubernetesApi.Manifest.Read(await File.ReadAllTextAsync(LabPrometheus.Alerts)).Single()["groups"]![0]!["rules"]!.AsArray();
-        Assert.Equal(alerts.Select(rule => $"{rule!["alert"]}").Order(StringComparer.Ordinal), _fired.Order(StringComparer.Ordinal));
+        // EncryptedOverlayTests has the other group, which needs the kernel datapath.
+        Assert.Equal(LabPrometheus.AlertsOf("fabric"), _fired.Order(StringComparer.Ordinal));
     });
 
     private async Task ExhaustResourcesAsync()

@@ -181,6 +181,10 @@ internal static class NodeEventSamples
         ["bgp-session-changed-1"] = Session(),
         ["cluster-event-observed-1.bgp-routes"] = Routes(),
         ["bgp-routes-changed-1"] = Routes(),
+        ["cluster-event-observed-1.encryption"] = Encryption(),
+        ["encryption-changed-1"] = Encryption(),
+        ["cluster-event-observed-1.encryption-interrupted"] = Interruption(),
+        ["encryption-interrupted-1"] = Interruption(),
         ["agent-joined-1"] = new AgentEvent.AgentJoined(s_agents, 4, new NodeName("node-b")),
         ["agent-unreachable-1"] = Unreachable(),
         ["agent-reachable-1"] = new AgentEvent.AgentReachable(s_agents, 6, new NodeName("node-b")),
@@ -222,6 +226,16 @@ internal static class NodeEventSamples
     private static BgpRoutesChanged Routes() => new([new BgpExport(7, ["public"], [new BgpTarget("tor", ["65000:7"], 200, [65_001])])],
         [new BgpRoute(Cidr.Parse("192.0.2.80/32"), BgpRouteKind.LoadBalancerIP, "Service default/web", 7)],
         [new BgpWithdrawal(Cidr.Parse("192.0.2.81/32"), "Service default/old has no ready endpoint")]) { Source = BgpEvent.Stream(s_node), SequenceNr = 2 };
+
+    private static EncryptionChanged Encryption()
+    {
+        WireGuardKey own = new(1, new PublicKey(new byte[PublicKey.Bytes])), peer = new(4, new PublicKey([.. Enumerable.Repeat((byte)1, PublicKey.Bytes)]));
+        return new(EncryptionMode.Strict, [own], [new EncryptionPeer(new NodeName("node-b"), "uid-b", 61_820, [peer], new SessionKeys(own.PublicKey, peer.PublicKey))],
+            [new NodeName("node-c")]) { Source = EncryptionEvent.Stream(s_node), SequenceNr = 1, StrictSince = s_at };
+    }
+
+    private static EncryptionInterrupted Interruption() =>
+        new("the routes into WireGuard were missing", s_at, [new NodeName("node-b")]) { Source = EncryptionEvent.Stream(s_node), SequenceNr = 2 };
 
     private static AgentEvent.AgentUnreachable Unreachable() => new(s_agents, 5, new NodeName("node-b"), ["node-a", "node-c"]);
 

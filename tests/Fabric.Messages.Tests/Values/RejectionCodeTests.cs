@@ -8,7 +8,7 @@ public sealed class RejectionCodeTests
     private static readonly string[] s_texts =
     [
         "attached-otherwise", "detaching", "detached-meanwhile", "timeout", "agent-restarted", "unavailable", "interface-exists",
-        "sandbox", "kernel", "ovs", "ovs-away", "internal", "address-differs", "address-held", "address-outside",
+        "sandbox", "kernel", "key-in-use", "ovs", "ovs-away", "internal", "address-differs", "address-held", "address-outside",
         "address-reserved", "addresses-held", "pool-closed", "pool-exhausted", "ofport-held", "ofports-exhausted",
         "not-configured", "unknown-node", "node-up", "cluster-cidr-invalid", "pod-cidrs-exhausted", "assignments-outdated",
         "source-fixed", "source-unknown", "mesh-not-open", "mesh-open-otherwise", "unknown-network", "network-exists",

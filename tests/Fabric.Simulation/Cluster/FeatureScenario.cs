@@ -7,6 +7,9 @@ namespace Fabric.Simulation;
 /// <summary>A feature's Kubernetes objects in a <see cref="FeatureScenario"/>, and the check of what the nodes made of them.</summary>
 internal interface IFeatureWorkload
 {
+    /// <summary>How long the feature waits by design before it is done, in addition to the cluster's recovery.</summary>
+    TimeSpan Delay => TimeSpan.Zero;
+
     /// <summary>Creates, changes or deletes the objects.</summary>
     void Change(FeatureScenario world);
 
@@ -76,11 +79,11 @@ internal sealed class FeatureScenario
 
     private void Settle(IFeatureWorkload workload)
     {
-        Await(() => ClusterAudit.WhyNotInStep(Cluster), "the cluster settles");
+        Await(() => ClusterAudit.WhyNotInStep(Cluster), "the cluster settles", RecoveryTimeout);
         Finish([.. Pods.Select(pod => _run.Loop.Run(() => StartAsync(pod)))], "a retried ADD succeeds once nothing fails");
         Await(() => Cluster.Present.FirstOrDefault(m => m.Agent.Core?.Reconciler.IsInStep != true) is { } machine
             ? $"the flows of {machine.Spec.Name} are not in sync"
-            : workload.FindDifference(this), "the nodes follow the objects");
+            : workload.FindDifference(this), "the nodes follow the objects", RecoveryTimeout + workload.Delay);
     }
 
     /// <summary>Recreates the sandbox unless it is attached with addresses of the node's present CIDRs.</summary>
@@ -94,12 +97,12 @@ internal sealed class FeatureScenario
         Kubernetes.ReportRunning(pod.Name, sandbox.Addresses);
     }
 
-    private void Await(Func<string?> findDifference, string promise)
+    private void Await(Func<string?> findDifference, string promise, TimeSpan timeout)
     {
         string? difference;
-        for (var end = _run.Loop.Now + RecoveryTimeout; (difference = findDifference()) is not null && _run.Loop.Now < end;)
+        for (var end = _run.Loop.Now + timeout; (difference = findDifference()) is not null && _run.Loop.Now < end;)
             _run.Loop.RunFor(TimeSpan.FromSeconds(1));
-        _run.Check(difference is null, $"{promise} within {RecoveryTimeout}, but {difference}");
+        _run.Check(difference is null, $"{promise} within {timeout}, but {difference}");
     }
 
     private void Finish(Task[] tasks, string promise) =>

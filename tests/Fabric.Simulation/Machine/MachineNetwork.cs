@@ -18,6 +18,9 @@ internal sealed class MachineNetwork
     /// <summary>Machines whose packets pass only with their own source address, as in a cloud.</summary>
     public HashSet<SimulatedMachine> SourceChecked { get; } = [];
 
+    /// <summary>UDP ports that a firewall blocks on all machines.</summary>
+    public HashSet<int> BlockedPorts { get; } = [];
+
     public void Add(SimulatedMachine machine) => _machines.Add(machine);
 
     /// <summary>Nothing gets from the machine to others, or from them to it.</summary>

@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.Node.Options;
 
 namespace Fabric.Simulation;
 
@@ -53,6 +54,13 @@ internal sealed class SimulatedMachine
 
     /// <summary>A change counts from the agent's next start on.</summary>
     public RoutingMode RoutingMode { get; set; }
+
+    /// <summary>A change counts from the agent's next start on.</summary>
+    public EncryptionOptions Encryption { get; set; } = EncryptionOptions.Off;
+
+    public WireGuardState WireGuard => field ??= new WireGuardState(_run, this);
+
+    public SimulatedKeyStore KeyStore { get; private set; } = new();
 
     public MemoryJournal Disk { get; private set; } = new();
 
@@ -198,6 +206,7 @@ internal sealed class SimulatedMachine
         Switch.Stop();
         Switch.Connections.Clear();
         Kernel.Reboot(_foreign);
+        WireGuard.Reboot();
         LoseWrites(lostWrites);
         _boots++;
         IsBootConfirmed = false;
@@ -217,6 +226,7 @@ internal sealed class SimulatedMachine
         Uid = $"uid-{Spec.Name}-{_boots}";
         _written.Clear();
         _incarnation = 0;
+        KeyStore = new SimulatedKeyStore();
         ServicesDisk = new MemoryJournal();
         Disk = new MemoryJournal();
         Ledger = NewLedger();

@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Routing;
 using Fabric.Messages;
@@ -12,6 +13,7 @@ using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 using Fabric.Node.CniSpec;
 using Fabric.Node.Compatibility.OvsCni;
+using Fabric.Node.Encryption;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
 using Fabric.Node.Services;
@@ -155,6 +157,7 @@ internal sealed class SimulatedNode : ICniExecutor
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
             .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
             .AddSingleton<IDirectNetwork>(new SimulatedDirectNetwork(_run, Process, _machine))
+            .AddSingleton<IWireGuard>(new SimulatedWireGuard(_run, Process, _machine.WireGuard)).AddSingleton<IKeyStore>(_machine.KeyStore)
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
                 new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
@@ -202,8 +205,10 @@ internal sealed class SimulatedNode : ICniExecutor
     private NodeParameters Parameters()
     {
         var vtep = IpAddress.Parse(_machine.Spec.Vtep);
-        var options = _machine.Spec.Options
-            with { NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep], RoutingMode = _machine.RoutingMode };
+        var options = _machine.Spec.Options with
+        {
+            NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep], RoutingMode = _machine.RoutingMode, Encryption = _machine.Encryption,
+        };
         return new NodeParameters(options, _machine.Uid, [vtep], MachineNetwork.MtuBytes - options.OverheadBytes, _machine.BootId, "1.0.0")
         {
             Streams = _machine.Streams,

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary><c>fabric encryption rotate|report</c></summary>
+internal sealed class EncryptionCommand(CommonOptions common, OperationCommands operations, Action<Command, string[]> examples)
+{
+    private readonly HistoryOptions _history = new()
+    {
+        Journals = { Description = "A node's journal, or a copy of it; give one for each node. Default: the journals of all agents" },
+    };
+
+    private readonly Option<string> _since = new("--since")
+    {
+        Description = "The period's start, such as 7d or 2026-05-04", HelpName = "WHEN", DefaultValueFactory = _ => "24h",
+    };
+
+    private readonly Option<string?> _until = new("--until")
+    {
+        Description = "The period's end. Default: now, or the end of the --journal files", HelpName = "WHEN",
+    };
+
+    public Command Make()
+    {
+        var command = new Command("encryption", "Rotates WireGuard keys, and reports what was encrypted. fabric mesh shows the present state.")
+        {
+            Rotate(), Report(),
+        };
+        examples(command, ["fabric encryption rotate --all", "fabric encryption report --since 7d"]);
+        return command;
+    }
+
+    private Command Rotate()
+    {
+        var node = new Argument<string?>("NAME") { Description = "The node's name, as in fabric members", Arity = ArgumentArity.ZeroOrOne };
+        var all = new Option<bool>("--all") { Description = "Rotate the keys of all nodes" };
+        var rotate = operations.Make("rotate", "Replaces a node's WireGuard key. No packet is lost.", AdminPaths.RotateKeys,
+            parsed => parsed.GetValue(node) is null != parsed.GetValue(all)
+                ? throw new CommandException(ExitCode.Usage, "name either a node or --all")
+                : [("node", parsed.GetValue(node)), ("all", parsed.GetValue(all) ? "true" : null)],
+            "fabric encryption rotate node-c", "fabric encryption rotate --all");
+        rotate.Add(node);
+        rotate.Add(all);
+        return rotate;
+    }
+
+    private Command Report()
+    {
+        var report = new Command("report",
+            $"Reads all nodes' journals, and says which pairs of nodes refused plaintext, with which keys. Exit code {ExitCode.Wrong}: there are gaps.")
+        {
+            _since, _until, _history.Journals,
+        };
+        report.SetAction(ReportAsync);
+        examples(report, ["fabric encryption report", "fabric encryption report --since 2026-05-01 --until 2026-05-04 -o json",
+            "fabric encryption report --journal node-a.db --journal node-b.db"]);
+        return report;
+    }
+
+    private async Task<int> ReportAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var (from, until) = (TimeOf(parsed.GetValue(_since), _since.Name, now)!.Value, TimeOf(parsed.GetValue(_until), _until.Name, now));
+        var files = parsed.GetValue(_history.Journals) is { Length: > 0 };
+        await using var journals = await JournalSet.OpenAsync(await PathsAsync(parsed, files, from, cancellationToken), cancellationToken);
+        var to = until < now ? until.Value : files ? journals.Histories.Max(history => history.Horizon.LastTime!.Value) : now;
+        if (from >= to)
+            throw new CommandException(ExitCode.Usage, $"the period is empty: it ends at {Words.Time(to, now)}, so give an earlier {_since.Name}");
+        var evidence = new List<EncryptionEvidence>();
+        foreach (var history in journals.Histories)
+        {
+            var next = await EncryptionEvidence.ReadAsync(history, from, to, isCurrent: !files, cancellationToken);
+            evidence.Add(evidence.Exists(other => other.Node == next.Node)
+                ? throw new CommandException(ExitCode.Usage, $"{history.Path} is a second journal of {next.Node}: give one for each node") : next);
+        }
+        var report = EncryptionReport.Of(evidence, from, to);
+        await Answer.WriteAsync(common, parsed, report, json => json.EncryptionReport,
+            (r, output) => EncryptionView.Write(r, parsed.GetValue(common.Verbose), now, output));
+        return report.IsComplete ? ExitCode.Ok : ExitCode.Wrong;
+    }
+
+    private async Task<string[]> PathsAsync(ParseResult parsed, bool hasFiles, DateTimeOffset since, CancellationToken cancellationToken)
+    {
+        if (hasFiles || FetchedJournals.AreIn(parsed))
+            return await _history.FindAsync(parsed, since, cancellationToken);
+        using var agent = common.Connect(parsed);
+        return await FetchedJournals.FetchAsync(agent, await NodeQuestion.NodesAsync(agent, cancellationToken), since, cancellationToken);
+    }
+
+    private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.Bound(text, option, now) is not { } bound ? null
+        : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option} {text} is the number of an event in one journal: give a time");
+}

@@ -1,0 +1,66 @@
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Encryption for people: its part of <c>fabric mesh</c>, and <c>fabric encryption report</c>.</summary>
+internal static class EncryptionView
+{
+    private const int MaxRows = 40;
+
+    private const int ShortKeyLength = 8;
+
+    public static void Write(MeshAnswer mesh, TextWriter output)
+    {
+        if (mesh.Encryption is not { } own)
+            return;
+        output.Write($"\nencryption: {Names.Of(own.Mode)}, {(own.Keys.IsEmpty ? "no key" : $"public key {string.Join(" and ", own.Keys)}")}\n");
+        var table = new Table("PEER", "PACKETS", "PUBLIC KEY", "HANDSHAKE", "RECEIVED", "SENT");
+        foreach (var (peer, encryption) in mesh.Peers.Select(p => (p.Peer, p.Encryption!)))
+        {
+            string?[] session = encryption.Statistics is not { } s ? [null, null, null]
+                : [s.LastHandshake is { } at ? Words.Time(at, mesh.At) : "never", Words.Bytes(s.ReceivedBytes), Words.Bytes(s.SentBytes)];
+            table.Add([peer.Value, Names.Of(encryption.Protection), encryption.PublicKey?.ToString(), .. session]);
+        }
+        if (!mesh.Peers.IsEmpty)
+            table.Write(output);
+    }
+
+    public static void Write(EncryptionReport report, bool isVerbose, DateTimeOffset now, TextWriter output)
+    {
+        var pairs = report.Spans.GroupBy(span => (span.Node, span.Peer)).ToList();
+        output.Write($"From {Words.Time(report.From, now)} to {Words.Time(report.To, now)}, by the journals of {report.Nodes.Length} nodes:\n");
+        output.Write(pairs.Count == 0 ? "no node had a tunnel to another.\n"
+            : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.\n");
+        var limit = isVerbose ? int.MaxValue : MaxRows;
+        WriteRows("Plaintext refused", ["NODE", "PEER", "FROM", "TO", "NODE'S KEY", "PEER'S KEY"], limit, output,
+        [
+            .. report.Spans.Where(span => span.Protection == PairProtection.Refused).Select(span => Row(span, KeysOf(span.NodeKeys), KeysOf(span.PeerKeys))),
+        ]);
+        WriteRows("Gaps", ["NODE", "PEER", "FROM", "TO", "LENGTH", "TRAFFIC", "REASON"], limit, output,
+        [
+            // The worst come first, because the list may be cut.
+            .. report.Spans.Where(span => span.Protection != PairProtection.Refused).OrderBy(span => span.Protection == PairProtection.Encrypted)
+                .Select(span => Row(span, Words.Duration(span.To - span.From), Names.Of(span.Protection), span.Reason)),
+        ]);
+
+        string?[] Row(PairSpan span, params string?[] rest) =>
+            [span.Node.Value, span.Peer.Value, Words.Time(span.From, now), Words.Time(span.To, now), .. rest];
+
+        string? KeysOf(IEnumerable<PublicKey> keys) =>
+            Words.List(keys.Select(key => isVerbose ? $"{key}" : $"{$"{key}"[..ShortKeyLength]}…")) is { Length: > 0 } text ? text : null;
+    }
+
+    private static void WriteRows(string title, string[] columns, int limit, TextWriter output, string?[][] rows)
+    {
+        if (rows.Length == 0)
+            return;
+        output.Write($"\n{title}:\n");
+        var table = new Table(columns);
+        foreach (var row in rows.Take(limit))
+            table.Add(row);
+        table.Write(output);
+        if (rows.Length > limit)
+            output.Write($"and {rows.Length - limit} more; --verbose shows all\n");
+    }
+}

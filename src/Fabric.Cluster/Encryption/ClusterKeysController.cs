@@ -1,0 +1,26 @@
+namespace Fabric.Cluster.Encryption;
+
+/// <summary>Withdraws the keys of removed nodes, and changes the pods' MTU when all nodes have keys, or none has.</summary>
+public sealed class ClusterKeysController(SingletonTerm term) : ISingletonController
+{
+    private readonly ClusterEntity<ClusterKeys.State> _keys = term.Entities.Of(ClusterKeys.Stream);
+
+    public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);
+
+    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
+    {
+        var members = term.Members.Members;
+        foreach (var gone in _keys.State.Members.Values.Select(m => m.Published).Where(keys => members.GetValueOrDefault(keys.Node)?.Uid != keys.NodeUid))
+        {
+            var withdraw = new ClusterKeys.Command.Withdraw(new NodeRef(gone.Node, gone.NodeUid), "it is no longer a member");
+            if (term.Unless(await _keys.AskAsync(withdraw, cancellationToken)) is { } retry)
+                return retry;
+        }
+        var state = _keys.State;
+        var isDue = state.IsMtuReduced ? state.Members.IsEmpty : !state.Members.IsEmpty && state.Members.Count == members.Count;
+        // The pods of a node without its agent would keep their MTU.
+        return isDue && !members.Values.Any(m => m.State is MemberState.Unreachable or MemberState.Down)
+            ? term.Unless(await _keys.AskAsync(new ClusterKeys.Command.SetMtu(!state.IsMtuReduced), cancellationToken))
+            : null;
+    }
+}

@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Encryption;
+
+/// <summary>The kernel's WireGuard devices, the routes that lead tunnel packets into them, and the rules of strict mode.</summary>
+/// <remarks>Used from the event loop, one call at a time; calls complete on it. Failures are <see cref="Drivers.KernelException"/>.</remarks>
+public interface IWireGuard
+{
+    /// <summary>Creates a key with its devices. The kernel derives the public key, and so proves that it can use it.</summary>
+    Task<OwnKey> CreateKeyAsync(int generation, CancellationToken cancellationToken);
+
+    Task<WireGuardStatus> ReadAsync(CancellationToken cancellationToken);
+
+    /// <summary>Changes only what differs. A device that fails holds up neither the others nor strict mode.</summary>
+    /// <returns>A sentence for each change.</returns>
+    Task<ImmutableArray<string>> ApplyAsync(WireGuardSetup setup, CancellationToken cancellationToken);
+}
+
+/// <summary>What does not change while an agent runs.</summary>
+/// <param name="OverlayPort">0 for GRE.</param>
+/// <param name="Port">The first of this node's UDP ports.</param>
+/// <param name="MtuBytes">The largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
+public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress> Vteps, int Port, int MtuBytes);
+
+/// <summary>A key with its private half. It is a class so that no <c>ToString</c> or serializer prints that.</summary>
+public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, DateTimeOffset created)
+{
+    public WireGuardKey Key { get; } = key;
+
+    public DateTimeOffset Created { get; } = created;
+
+    public ReadOnlySpan<byte> Reveal() => privateKey.AsSpan();
+}
+
+/// <param name="Keys">At most two, of consecutive generations.</param>
+/// <param name="ClusterCidrs">Strict mode drops unencapsulated packets between these addresses too.</param>
+public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<PeerSession> Sessions, bool IsStrict, ImmutableArray<Cidr> ClusterCidrs);
+
+/// <summary>A peer of a WireGuard device: one key of this node with one key of another node.</summary>
+/// <param name="Vteps">The peer's that this node can reach. WireGuard's packets go to the first.</param>
+/// <param name="PeerPort">The first of the peer's UDP ports.</param>
+/// <param name="Sends">Whether tunnel packets to the peer take this session. Packets from it are accepted on all.</param>
+public sealed record PeerSession(
+    NodeName Peer, WireGuardKey OwnKey, WireGuardKey PeerKey, ImmutableArray<IpAddress> Vteps, int PeerPort, bool Sends, bool KeepsAlive)
+{
+    public SessionKeys Keys => new(OwnKey.PublicKey, PeerKey.PublicKey);
+
+    public int Device => WireGuardLayout.DeviceOf(OwnKey.Generation, PeerKey.Generation);
+
+    public int EndpointPort => PeerPort + WireGuardLayout.DeviceOf(PeerKey.Generation, OwnKey.Generation);
+}
+
+/// <param name="Keys">The keys whose devices are all up.</param>
+/// <param name="RoutedVteps">The addresses whose tunnel packets go into WireGuard.</param>
+/// <param name="IsStrict">Whether all rules and routes of strict mode are in place.</param>
+public sealed record WireGuardStatus(
+    ImmutableHashSet<PublicKey> Keys, ImmutableDictionary<SessionKeys, SessionStatistics> Sessions, ImmutableHashSet<IpAddress> RoutedVteps, bool IsStrict)
+{
+    public static WireGuardStatus None { get; } = new([], ImmutableDictionary<SessionKeys, SessionStatistics>.Empty, [], IsStrict: false);
+
+    /// <summary>The plaintext packets that strict mode has dropped since its rules were written.</summary>
+    public (long Received, long Sent) Refused { get; init; }
+}

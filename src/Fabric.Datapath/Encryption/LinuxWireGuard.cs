@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
+using System.Security.Cryptography;
+using Fabric.Datapath.Drivers;
+using Fabric.Linux;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Encryption;
+
+/// <inheritdoc cref="IWireGuard"/>
+public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, TimeProvider time) : IWireGuard, IDisposable
+{
+    private readonly StrictRules _rules = new(settings.OverlayPort);
+
+    public Task<OwnKey> CreateKeyAsync(int generation, CancellationToken cancellationToken) => KernelCall.RunAsync("create a WireGuard key", () =>
+    {
+        using var host = RouteNetlink.Open();
+        using var devices = new WireGuardDevices(host, settings, sysctl);
+        var secret = RandomNumberGenerator.GetBytes(PublicKey.Bytes);
+        return new OwnKey(new WireGuardKey(generation, devices.Install(generation, secret)), [.. secret], time.GetUtcNow());
+    }, cancellationToken);
+
+    public Task<WireGuardStatus> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read the WireGuard devices", () =>
+    {
+        using var host = RouteNetlink.Open();
+        using var devices = new WireGuardDevices(host, settings, sysctl);
+        var (keys, sessions, links) = devices.Read();
+        var (routed, dropsOthers) = new WireGuardRoutes(host, settings).Read(links);
+        var refused = dropsOthers ? _rules.Read() : null;
+        return new WireGuardStatus(keys, sessions, routed, refused is not null) { Refused = refused ?? default };
+    }, cancellationToken);
+
+    public Task<ImmutableArray<string>> ApplyAsync(WireGuardSetup setup, CancellationToken cancellationToken) =>
+        KernelCall.RunAsync("configure WireGuard", () => Apply(setup), cancellationToken);
+
+    public void Dispose() => _rules.Dispose();
+
+    /// <summary>Adds the new before it moves the routes, and removes the old afterwards, so that no packet is lost.</summary>
+    private ImmutableArray<string> Apply(WireGuardSetup setup)
+    {
+        using var host = RouteNetlink.Open();
+        using var devices = new WireGuardDevices(host, settings, sysctl);
+        var changes = new List<string>();
+        if (setup.IsStrict ? _rules.Write(setup.ClusterCidrs) : _rules.Delete())
+            changes.Add($"nft table {StrictRules.Table} {(setup.IsStrict ? "replaced" : "removed")}");
+        var (links, failure) = (new Dictionary<int, int>(), (ExceptionDispatchInfo?)null);
+        var sessions = setup.Sessions.ToLookup(session => session.Device);
+        foreach (var (key, device) in setup.Keys.SelectMany(key => WireGuardLayout.DevicesOf(key.Key.Generation), (key, device) => (key, device)))
+        {
+            try
+            {
+                links[device] = devices.Configure(device, key, sessions[device], changes);
+            }
+            catch (Exception e) when (e is KernelException or Linux.Netlink.NetlinkException or SystemCallException)
+            {
+                failure ??= ExceptionDispatchInfo.Capture(e);
+            }
+        }
+        new WireGuardRoutes(host, settings).Write(setup, links, changes);
+        devices.RemoveOthers(links.Keys, changes);
+        failure?.Throw();
+        return [.. changes];
+    }
+}

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Sockets;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.Datapath.Encryption;
+
+/// <summary>The routing rule and table that lead this node's tunnel packets into WireGuard.</summary>
+/// <remarks>A peer without a route there is reached by the main table, in plaintext. In strict mode a blackhole route prevents that.</remarks>
+internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings settings)
+{
+    private const uint Table = 0xFAB0_0004;
+
+    /// <summary>Before the rules of direct routing.</summary>
+    private const uint Priority = 6_413;
+
+    private const byte Udp = 17, Gre = 47;
+
+    private IEnumerable<OutputRule> Rules => settings.Vteps.Select(own =>
+        new OutputRule(own.NetFamily, Priority, settings.OverlayPort == 0 ? Gre : Udp, (ushort)settings.OverlayPort, Table));
+
+    /// <returns>A sentence for each change.</returns>
+    public static IEnumerable<string> Remove(RouteNetlink host)
+    {
+        var changes = new List<string>();
+        new WireGuardRoutes(host, new WireGuardSettings(0, [], 0, 0)).Write(new WireGuardSetup([], [], IsStrict: false, []), [], changes);
+        return changes;
+    }
+
+    /// <param name="links">The indexes of the WireGuard devices.</param>
+    public (ImmutableHashSet<IpAddress> Routed, bool DropsOthers) Read(HashSet<int> links)
+    {
+        var families = host.ListOutputRules(Table).Intersect(Rules).Select(rule => rule.Family).ToList();
+        var routes = families.SelectMany(family => host.ListRoutes(family, Table)).ToList();
+        return ([.. routes.Where(route => links.Contains(route.LinkIndex)).Select(route => IpAddress.From(route.Destination.BaseAddress))],
+            routes.Count(route => route is { Kind: RouteKind.Blackhole, Destination.PrefixLength: 0 }) == settings.Vteps.Length);
+    }
+
+    /// <param name="links">The link index of each device that works.</param>
+    public void Write(WireGuardSetup setup, Dictionary<int, int> links, List<string> changes)
+    {
+        var present = host.ListOutputRules(Table);
+        OutputRule[] rules = setup.IsStrict || !setup.Keys.IsEmpty ? [.. Rules] : [];
+        var (changed, added) = (0, new List<Route>());
+        foreach (var family in rules.Concat(present).Select(rule => rule.Family).Distinct())
+            changed += Fill(family, settings.Vteps.Where(own => own.NetFamily == family).SelectMany(own => RoutesFrom(own, setup, links)), added);
+        foreach (var rule in rules.Except(present))
+            host.AddRule(rule);
+        foreach (var rule in present.Except(rules))
+            host.DeleteRule(rule);
+        var changedRules = rules.Except(present).Count() + present.Except(rules).Count();
+        if (settings.Vteps.Any(own => own.IsV6) && added.Count + changedRules > 0 && links.Count > 0)
+            FlushIpv6RouteCaches(links.Values.First());
+        if (changed + changedRules > 0)
+            changes.Add($"{changed + changedRules} routes and rules for WireGuard changed");
+    }
+
+    private static IEnumerable<Route> RoutesFrom(IpAddress own, WireGuardSetup setup, Dictionary<int, int> links)
+    {
+        var toPeers =
+            from session in setup.Sessions
+            where session.Sends && links.ContainsKey(session.Device)
+            from vtep in session.Vteps
+            where vtep.IsV6 == own.IsV6
+            select new Route { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = own.ToNet(), Table = Table };
+        var everything = new IPNetwork(own.IsV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
+        return setup.IsStrict ? toPeers.Prepend(new Route { Destination = everything, Kind = RouteKind.Blackhole, Table = Table }) : toPeers;
+    }
+
+    /// <param name="added">Receives the routes to destinations that had none.</param>
+    /// <returns>The number of changes.</returns>
+    private int Fill(AddressFamily family, IEnumerable<Route> routes, List<Route> added)
+    {
+        var wanted = routes.DistinctBy(route => route.Destination).ToDictionary(route => route.Destination);
+        // IPv6 lists a blackhole route with the loopback device.
+        var present = host.ListRoutes(family, Table).ToLookup(route => route.Destination,
+            route => route with { Scope = null, Metric = null, LinkIndex = route.Kind == RouteKind.Blackhole ? 0 : route.LinkIndex });
+        Route[] missing = [.. wanted.Values.Where(route => !present[route.Destination].Contains(route))];
+        Route[] gone = [.. present.Where(same => !wanted.ContainsKey(same.Key)).SelectMany(same => same)];
+        Array.ForEach(missing, host.ReplaceRoute);
+        foreach (var route in gone)
+            host.DeleteRoute(route);
+        added.AddRange(missing.Where(route => !present.Contains(route.Destination)));
+        return missing.Length + gone.Length;
+    }
+
+    /// <summary>
+    /// Each datapath flow caches its tunnel's route. A new IPv6 route in another table leaves that cache valid, so running connections would stay in plaintext.
+    /// Deleting an address invalidates all cached routes.
+    /// </summary>
+    private void FlushIpv6RouteCaches(int link)
+    {
+        var address = new InterfaceAddress { LinkIndex = link, Address = IPAddress.Parse("fe80::fab:9"), PrefixLength = 128, Flags = AddressFlags.NoDad };
+        host.ReplaceAddress(address);
+        host.DeleteAddress(address);
+    }
+}

@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>What one node's journal proves about its traffic with each peer during a period.</summary>
+public sealed class EncryptionEvidence
+{
+    private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeProtection? Protection)>> _byPeer = [];
+    private readonly List<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> _doubts = [];
+
+    private EncryptionEvidence(NodeName node) => Node = node;
+
+    public NodeName Node { get; }
+
+    /// <summary>The nodes to which it had a tunnel at some time.</summary>
+    public IEnumerable<NodeName> Peers => _byPeer.Keys;
+
+    /// <summary>Before this time the node may have had tunnels that its journal no longer shows.</summary>
+    public DateTimeOffset ForgottenUntil { get; private set; }
+
+    /// <param name="isCurrent">Whether the journal is known to be complete until now. Otherwise it proves nothing after its last event.</param>
+    /// <exception cref="HistoryException">The journal has no state, or does not say whose it is.</exception>
+    public static async Task<EncryptionEvidence> ReadAsync(
+        NodeHistory history, DateTimeOffset from, DateTimeOffset to, bool isCurrent, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(history);
+        var last = await history.StateAsync(at: null, cancellationToken);
+        var evidence = new EncryptionEvidence(last.State.Agent?.Node ?? throw new HistoryException($"the journal at {history.Path} names no node"));
+        var begins = await history.FirstStateTimeAsync(cancellationToken);
+        var first = await history.StateAsync(new EventBound(null, from > begins ? from : begins), cancellationToken);
+        var isReplaced = !(await history.FindAsync(new EventSearch(new EventCriterion.Named("journal-replaced"), Most: 1), cancellationToken)).IsEmpty;
+        evidence.ForgottenUntil = isReplaced || history.Horizon.DroppedThrough > 0 ? begins : DateTimeOffset.MinValue;
+        evidence._doubts.Add((DateTimeOffset.MinValue, begins, $"the journal of {evidence.Node} does not reach back that far", []));
+        if (!isCurrent || last.StoppedAt is not null)
+            evidence._doubts.Add((last.State.Hlc.Time, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before", []));
+        foreach (var gap in await history.GapsAsync(cancellationToken))
+            evidence._doubts.Add((gap.From, gap.To, $"the journal of {evidence.Node} could not be written", []));
+        evidence.Fold(first.State, await EventsAfterAsync(history, evidence.Node, first.Moment.Ordering, cancellationToken), to);
+        return evidence;
+    }
+
+    /// <summary>The times at which the protection of a peer may change.</summary>
+    internal IEnumerable<DateTimeOffset> ChangesWith(NodeName peer) =>
+        (_byPeer.GetValueOrDefault(peer) ?? []).Select(step => step.From).Concat(DoubtsOf(peer).SelectMany(doubt => new[] { doubt.From, doubt.To }));
+
+    /// <summary>Null if the node had no tunnel to the peer then.</summary>
+    internal NodeProtection? With(NodeName peer, DateTimeOffset at) =>
+        _byPeer.GetValueOrDefault(peer)?.FindLast(step => step.From <= at).Protection;
+
+    /// <summary>Why the journal proves nothing about that time; null if it does.</summary>
+    internal string? DoubtAbout(NodeName peer, DateTimeOffset at) => DoubtsOf(peer).FirstOrDefault(doubt => doubt.From <= at && at < doubt.To).Reason;
+
+    private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> DoubtsOf(NodeName peer) =>
+        _doubts.Where(doubt => doubt.Peers.IsEmpty || doubt.Peers.Contains(peer));
+
+    /// <summary>Reads to the journal's end, because a later event may report an interruption within the period.</summary>
+    private static async Task<List<RecordedEvent>> EventsAfterAsync(NodeHistory history, NodeName node, long ordering, CancellationToken cancellationToken)
+    {
+        var events = new List<RecordedEvent>();
+        PersistenceId[] streams =
+        [
+            ClusterObserver.Id(EncryptionEvent.Stream(node)), ClusterObserver.Id(RoutingChanged.Stream(node)),
+            .. await history.StreamsAsync($"{Tunnel.PersistenceKind}/", cancellationToken),
+        ];
+        foreach (var stream in streams)
+        {
+            await foreach (var e in history.FromAsync(stream, ordering + 1, cancellationToken))
+                events.Add(e);
+        }
+        events.Sort((a, b) => a.Ordering.CompareTo(b.Ordering));
+        return events;
+    }
+
+    private void Fold(NodeState state, List<RecordedEvent> events, DateTimeOffset to)
+    {
+        Note(state, state.Tunnels.Keys, DateTimeOffset.MinValue);
+        foreach (var (envelope, e) in events)
+        {
+            var (at, before) = (envelope.Hlc.Time, state);
+            if (e is EncryptionInterrupted interruption)
+                _doubts.Add((interruption.Since, at, $"on {Node} {interruption.Finding}", interruption.AffectedPeers));
+            if (e is EncryptionChanged { StrictSince: { } since } && since < at)
+                at = since;
+            if (at > to)
+                continue;
+            state = state.Apply(envelope, e);
+            Note(state, e switch
+            {
+                EncryptionChanged change when change.Mode == before.Encryption.Mode => change.Peers.Select(peer => peer.Peer).Concat(change.RemovedPeers),
+                RoutingChanged { RemovedPaths.IsEmpty: true } change => change.Paths.Select(path => path.Peer),
+                EncryptionChanged or RoutingChanged => state.Tunnels.Keys,
+                TunnelEvent.TunnelOpened opened => [opened.Peer],
+                TunnelEvent.TunnelClosed closed => [closed.Peer],
+                _ => [],
+            }, at);
+        }
+    }
+
+    private void Note(NodeState state, IEnumerable<NodeName> peers, DateTimeOffset at)
+    {
+        foreach (var peer in peers)
+        {
+            var (isStrict, tunnel) = (state.Encryption.Mode == EncryptionMode.Strict, state.Tunnels.GetValueOrDefault(peer));
+            var isDirect = !isStrict && tunnel?.PodCidrs.Any(cidr => state.Routing.IsDirect(peer, cidr)) == true;
+            var protection = tunnel is null ? null : new NodeProtection(isStrict, isDirect ? null : state.Encryption.SessionWith(peer));
+            if (!_byPeer.TryGetValue(peer, out var steps))
+                _byPeer[peer] = steps = [];
+            // Strict mode is journalled after the fact, so it replaces what was noted since it began.
+            var opened = steps.Find(step => step.Protection is not null) is { Protection: not null } earliest && earliest.From > at ? earliest.From : at;
+            steps.RemoveAll(step => step.From > at);
+            steps.Add((opened, protection));
+        }
+    }
+}
+
+/// <summary>How one node treats its traffic with a peer.</summary>
+/// <param name="Session">The keys that it sends with; null if it sends plaintext, or in strict mode nothing.</param>
+internal sealed record NodeProtection(bool IsStrict, SessionKeys? Session);

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>The answer of <c>fabric encryption report</c>: how each pair of nodes protected its pod traffic during a period.</summary>
+/// <param name="Nodes">Those whose journals were read.</param>
+/// <param name="Spans">By pair and time. They cover the times in which one of the two had a tunnel to the other.</param>
+public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, ImmutableArray<NodeName> Nodes, ImmutableArray<PairSpan> Spans)
+{
+    /// <summary>Whether there are pairs, and all of them refused plaintext all the time.</summary>
+    public bool IsComplete => !Spans.IsEmpty && Spans.All(span => span.Protection == PairProtection.Refused);
+
+    public static EncryptionReport Of(IReadOnlyCollection<EncryptionEvidence> journals, DateTimeOffset from, DateTimeOffset to)
+    {
+        var byNode = journals.ToDictionary(evidence => evidence.Node);
+        var pairs =
+            from evidence in journals
+            from peer in evidence.Peers
+            select evidence.Node.CompareTo(peer) < 0 ? (A: evidence.Node, B: peer) : (A: peer, B: evidence.Node);
+        return new EncryptionReport(from, to, [.. byNode.Keys.Order()],
+            [.. pairs.Distinct().Order().SelectMany(pair => SpansOf(EndOf(pair.A, pair.B), EndOf(pair.B, pair.A), from, to))]);
+
+        End EndOf(NodeName node, NodeName peer) => new(node, peer, byNode.GetValueOrDefault(node));
+    }
+
+    private static List<PairSpan> SpansOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
+    {
+        DateTimeOffset[] times = [from, .. a.Changes.Concat(b.Changes).Where(time => time > from && time < to).Distinct().Order(), to];
+        var spans = new List<PairSpan>();
+        foreach (var span in times.Zip(times.Skip(1), (begin, end) => SpanOf(a, b, begin, end)).OfType<PairSpan>())
+        {
+            if (spans is [.., var last] && last.To == span.From && (last.Protection, last.Reason) == (span.Protection, span.Reason)
+                && last.NodeKeys.SequenceEqual(span.NodeKeys) && last.PeerKeys.SequenceEqual(span.PeerKeys))
+                spans[^1] = last with { To = span.To };
+            else
+                spans.Add(span);
+        }
+        return spans;
+    }
+
+    /// <summary>A node without a tunnel to the other neither sends to it nor accepts from it.</summary>
+    private static PairSpan? SpanOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
+    {
+        var (ofA, ofB) = (a.At(from), b.At(from));
+        if (ofA is null && ofB is null && !a.HasForgotten(from) && !b.HasForgotten(from))
+            return null;
+        (NodeName Node, NodeProtection? Protection)[] ends = [(a.Node, ofA), (b.Node, ofB)];
+        var (protection, reason) = (a.DoubtAt(from) ?? b.DoubtAt(from)) is { } doubt ? (PairProtection.Unknown, doubt)
+            : Named(p => p is { IsStrict: false, Session: null }) is { } plain ? (PairProtection.Plaintext, $"{plain} did not encrypt")
+            : Named(p => !p.IsStrict) is { } open ? (PairProtection.Encrypted, $"{open} would have accepted plaintext")
+            : (PairProtection.Refused, null);
+        return new PairSpan(a.Node, b.Node, from, to, protection,
+            Keys(ofA?.Session?.OwnKey, ofB?.Session?.PeerKey), Keys(ofB?.Session?.OwnKey, ofA?.Session?.PeerKey), reason);
+
+        string? Named(Func<NodeProtection, bool> matches) =>
+            string.Join(" and ", ends.Where(end => end.Protection is { } p && matches(p)).Select(end => end.Node)) is { Length: > 0 } names ? names : null;
+
+        static ImmutableArray<PublicKey> Keys(params PublicKey?[] keys) => [.. keys.OfType<PublicKey>().Distinct()];
+    }
+
+    /// <param name="Evidence">Null if the node's journal is missing.</param>
+    private sealed record End(NodeName Node, NodeName Peer, EncryptionEvidence? Evidence)
+    {
+        public IEnumerable<DateTimeOffset> Changes => Evidence?.ChangesWith(Peer) ?? [];
+
+        public NodeProtection? At(DateTimeOffset time) => Evidence?.With(Peer, time);
+
+        public bool HasForgotten(DateTimeOffset time) => time < Evidence?.ForgottenUntil;
+
+        public string? DoubtAt(DateTimeOffset time) => Evidence is null ? $"the journal of {Node} is missing" : Evidence.DoubtAbout(Peer, time);
+    }
+}
+
+/// <param name="NodeKeys">The public keys of <paramref name="Node"/> that either node sent with.</param>
+/// <param name="Reason">Why plaintext was not refused; null if it was.</param>
+public sealed record PairSpan(NodeName Node, NodeName Peer, DateTimeOffset From, DateTimeOffset To, PairProtection Protection,
+    ImmutableArray<PublicKey> NodeKeys, ImmutableArray<PublicKey> PeerKeys, string? Reason);
+
+[JsonConverter(typeof(JsonStringEnumConverter<PairProtection>))]
+public enum PairProtection
+{
+    /// <summary>Both nodes dropped plaintext.</summary>
+    [JsonStringEnumMemberName("refused")]
+    Refused,
+
+    /// <summary>Both nodes encrypted, but one would have accepted plaintext.</summary>
+    [JsonStringEnumMemberName("encrypted")]
+    Encrypted,
+
+    [JsonStringEnumMemberName("plaintext")]
+    Plaintext,
+
+    /// <summary>The journals prove nothing.</summary>
+    [JsonStringEnumMemberName("unknown")]
+    Unknown,
+}

@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>This node's encryption in <see cref="MeshAnswer"/>.</summary>
+/// <param name="Keys">Its public keys, the newest last.</param>
+public sealed record NodeEncryption(EncryptionMode Mode, ImmutableArray<PublicKey> Keys);
+
+/// <summary>A peer's encryption in <see cref="MeshAnswer"/>.</summary>
+/// <param name="PublicKey">The peer's key that is in use, else its newest; null if it has none.</param>
+/// <param name="Statistics">Null in an answer about the past.</param>
+public sealed record PeerEncryption(PeerProtection Protection, PublicKey? PublicKey, SessionStatistics? Statistics);
+
+/// <summary>What <c>wg show</c> says of a peer.</summary>
+/// <param name="LastHandshake">Null if there has been none.</param>
+public sealed record SessionStatistics(string Device, string? Endpoint, DateTimeOffset? LastHandshake, long ReceivedBytes, long SentBytes);
+
+/// <summary>What happens to pods' packets to a peer.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<PeerProtection>))]
+public enum PeerProtection
+{
+    [JsonStringEnumMemberName("plaintext")]
+    Plaintext,
+
+    [JsonStringEnumMemberName("encrypted")]
+    Encrypted,
+
+    /// <summary>Strict mode drops them, because one of the two nodes has no key.</summary>
+    [JsonStringEnumMemberName("dropped")]
+    Dropped,
+}

@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Cluster.Encryption;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Cluster;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Keeps the kernel's WireGuard as the options, the cluster's keys and the handshakes ask for.</summary>
+/// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
+internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
+    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, ModeSelector modes, EncryptionJournal journal, TimeProvider time, AgentLog log) : IAgentPart
+{
+    /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyTime = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly AsyncSignal _wake = new();
+
+    // When the kernel last had what Applied says. After a boot it has nothing, and no packet has passed.
+    private DateTimeOffset? _checkedAt = fold.State.Agent?.BootId == node.BootId ? fold.InheritedUntil : null;
+    private long _changedAt = time.GetTimestamp();
+    private (object? Tunnels, object? Keys) _inputs;
+
+    /// <summary>What the kernel had after the last pass. The journal may lag behind.</summary>
+    public EncryptionState Applied { get; private set; } = journal.State;
+
+    public WireGuardStatus Status { get; private set; } = WireGuardStatus.None;
+
+    /// <summary>The plaintext packets that strict mode has dropped since this agent started.</summary>
+    public (long Received, long Sent) Refused { get; private set; }
+
+    public ImmutableArray<PeerSession> Sessions { get; private set; } = [];
+
+    /// <summary>The keys that peers may send to; null before the first complete pass.</summary>
+    public ImmutableArray<WireGuardKey>? Offered { get; private set; }
+
+    /// <summary>Why the last pass failed; null if it did not.</summary>
+    public string? Fault { get; private set; }
+
+    /// <summary>Raised after each pass.</summary>
+    public event Action? Passed;
+
+    private bool IsUnused => !node.Options.Encryption.IsOn && !Applied.IsInUse && Fault is null && Offered is not null;
+
+    /// <summary>Restores the peers and strict mode before the bridge gets any flow.</summary>
+    /// <exception cref="AgentException">Strict mode can't be set up.</exception>
+    public async Task LoadAsync(CancellationToken cancellationToken)
+    {
+        keys.Load();
+        if (!node.Options.Encryption.IsOn && !Applied.IsInUse)
+            return;
+        await TryPassAsync(isStarting: true, cancellationToken);
+        if (node.Options.Encryption.Mode == EncryptionMode.Strict && modes.Delay is null && !Status.IsStrict && Fault is not null)
+            throw new AgentException($"--encryption-strict: plaintext can't be refused: {Fault}");
+    }
+
+    public Task RunAsync(CancellationToken cancellationToken)
+    {
+        fold.Changed += WakeIfOutdated;
+        return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(WakeIfOutdated, term), PassRepeatedlyAsync(term)], cancellationToken);
+    }
+
+    private void WakeIfOutdated()
+    {
+        if (!ReferenceEquals(_inputs.Tunnels, fold.State.Tunnels) || !ReferenceEquals(_inputs.Keys, published.State))
+            _wake.Set();
+    }
+
+    private async Task PassRepeatedlyAsync(CancellationToken cancellationToken)
+    {
+        while (!IsUnused)
+        {
+            await TryPassAsync(isStarting: false, cancellationToken);
+            Passed?.Invoke();
+            await _wake.WaitAsync(time.GetElapsedTime(_changedAt) < BusyTime ? BusyInterval : IdleInterval, time, cancellationToken);
+            await Task.Delay(MinInterval, time, cancellationToken);
+        }
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+
+    private async Task TryPassAsync(bool isStarting, CancellationToken cancellationToken)
+    {
+        string? fault;
+        try
+        {
+            fault = await PassAsync(isStarting, cancellationToken);
+        }
+        catch (KernelException e)
+        {
+            fault = e.Message;
+        }
+        if (fault is not null && fault != Fault)
+            log.Warn($"encryption: {fault}");
+        Fault = fault;
+    }
+
+    /// <param name="isStarting">The journal can't be written yet, so no protection is given up.</param>
+    private async Task<string?> PassAsync(bool isStarting, CancellationToken cancellationToken)
+    {
+        await ReadAsync(cancellationToken);
+        var (tunnels, clusterKeys) = (fold.State.Tunnels, published.State);
+        _inputs = (tunnels, clusterKeys);
+        // A new journal does not know the peers that the kernel still has.
+        if (Applied.Keys.IsEmpty && !Status.Sessions.IsEmpty && (clusterKeys is null || !cluster.HasSynced))
+            return null;
+        var planner = new EncryptionPlanner(node.Vteps, tunnels, sessions);
+        NoteInterruption(planner);
+        var mode = modes.Select(Applied, Status, !keys.Keys.IsEmpty, clusterKeys);
+        mode = isStarting && Applied.Mode > mode ? Applied.Mode : mode;
+        if (mode == EncryptionMode.Off)
+            sessions.Distrust();
+        await keys.UpdateAsync(mode, clusterKeys, cancellationToken);
+        var plan = planner.Plan(Applied, mode, [.. keys.Keys.Select(key => key.Key)], clusterKeys, Status);
+        if (!isStarting && await journal.WriteLossesAsync(plan) is { } refused)
+            return $"the journal does not take a change, so the previous state stays in effect: {refused}";
+        var fault = await ApplyAsync(plan, planner, cancellationToken);
+        if (isStarting)
+            return fault;
+        Offered = mode == EncryptionMode.Off ? [] : [.. plan.Keys.Where(key => Status.Keys.Contains(key.PublicKey))];
+        var unwritten = await journal.WriteAsync(Applied);
+        return fault ?? keys.Fault ?? (unwritten is null ? null : $"the journal does not take a change: {unwritten}");
+    }
+
+    private async Task ReadAsync(CancellationToken cancellationToken)
+    {
+        var before = Status;
+        Status = await wireGuard.ReadAsync(cancellationToken);
+        // The kernel's counters begin again whenever the rules are replaced, as each new agent does.
+        if (!ReferenceEquals(before, WireGuardStatus.None))
+        {
+            Refused = (Refused.Received + Growth(before.Refused.Received, Status.Refused.Received),
+                Refused.Sent + Growth(before.Refused.Sent, Status.Refused.Sent));
+        }
+        sessions.Observe(Status);
+
+        static long Growth(long from, long to) => to >= from ? to - from : to;
+    }
+
+    private void NoteInterruption(EncryptionPlanner planner)
+    {
+        if (_checkedAt is not { } since)
+            return;
+        if (Applied.Mode == EncryptionMode.Strict && !Status.IsStrict)
+            journal.NoteInterruption("the rules of strict mode were missing", since, []);
+        else if (!Status.IsStrict && Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsRouted(p.Peer, Status)).ToList() is [_, ..] lost)
+            journal.NoteInterruption("the routes into WireGuard were missing", since, [.. lost.Select(p => p.Peer)]);
+    }
+
+    private async Task<string?> ApplyAsync(EncryptionState plan, EncryptionPlanner planner, CancellationToken cancellationToken)
+    {
+        var (fault, began) = ((string?)null, time.GetUtcNow());
+        Sessions = planner.SessionsOf(plan);
+        var pods = fold.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
+        ImmutableArray<string> changes = [];
+        try
+        {
+            changes = await wireGuard.ApplyAsync(new WireGuardSetup(keys.Keys, Sessions, plan.Mode == EncryptionMode.Strict, pods), cancellationToken);
+        }
+        catch (KernelException e)
+        {
+            fault = e.Message;
+        }
+        foreach (var change in changes)
+            log.Info(change);
+        if (!changes.IsEmpty)
+            _changedAt = time.GetTimestamp();
+        // The plan holds even if the next read fails: the kernel may have given up what the previous state had.
+        var previous = Applied;
+        Applied = plan.WithoutSessions(peer => previous.SessionWith(peer) is null) with { Mode = plan.Mode < previous.Mode ? plan.Mode : previous.Mode };
+        if (fault is not null || !changes.IsEmpty)
+            await ReadAsync(cancellationToken);
+        var mode = plan.Mode == EncryptionMode.Strict && !Status.IsStrict ? EncryptionMode.On : plan.Mode;
+        (Applied, _checkedAt) = (plan.WithoutSessions(peer => !planner.IsRouted(peer, Status)) with { Mode = mode }, began);
+        journal.NoteMode(mode);
+        if (mode != previous.Mode)
+            log.Info($"encryption is {Names.Of(mode)} now");
+        return fault;
+    }
+}

@@ -1,0 +1,62 @@
+using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Writes the evidence for <c>fabric encryption report</c>. The journal never claims more protection than the kernel gives.</summary>
+/// <remarks>Lives on the event loop. The methods return why they could not write, or null.</remarks>
+internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeFold fold, TimeProvider time, AgentLog log)
+{
+    private const int MaxAffectedPeers = 100;
+
+    private readonly SliceWriter<EncryptionState, EncryptionEvent> _writer =
+        new(host, fold, EncryptionEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+
+    private EncryptionInterrupted? _unwritten;
+    private DateTimeOffset? _strictSince;
+
+    public EncryptionState State => _writer.State;
+
+    /// <summary>How often this agent has found routes or rules missing.</summary>
+    public int Interruptions { get; private set; }
+
+    /// <summary>Notes an interruption for the next write. The repair does not wait for the disk.</summary>
+    /// <param name="peers">Empty: all.</param>
+    public void NoteInterruption(string finding, DateTimeOffset since, NodeName[] peers)
+    {
+        _unwritten = _unwritten is { } earlier ? earlier with { AffectedPeers = [] }
+            : new EncryptionInterrupted(finding, since, peers.Length > MaxAffectedPeers ? [] : [.. peers]);
+        Interruptions++;
+        log.Warn($"encryption: {_unwritten.Summarize()}; restoring them");
+    }
+
+    /// <summary>Notes what the kernel has now, for the next write.</summary>
+    public void NoteMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
+
+    /// <summary>Writes the protection that a plan gives up. Call it before the plan is applied.</summary>
+    public Task<string?> WriteLossesAsync(EncryptionState plan) => plan.Mode == EncryptionMode.Strict ? Task.FromResult<string?>(null)
+        : WriteAsync(state => state.WithoutSessions(peer => plan.SessionWith(peer) is null && fold.State.Tunnels.ContainsKey(peer)) with
+        {
+            Mode = state.Mode == EncryptionMode.Strict ? plan.Mode : state.Mode,
+        });
+
+    /// <summary>Writes what the kernel has.</summary>
+    public async Task<string?> WriteAsync(EncryptionState applied)
+    {
+        if (_unwritten is { } interruption)
+        {
+            if (await _writer.WriteAsync(_ => [interruption]) is { } fault)
+                return fault;
+            _unwritten = null;
+        }
+        return await WriteAsync(_ => applied);
+    }
+
+    private Task<string?> WriteAsync(Func<EncryptionState, EncryptionState> next) => _writer.WriteAsync(state =>
+        state.ChangesTo(next(state)).Select((change, index) =>
+            index == 0 && change.Mode == EncryptionMode.Strict && state.Mode != change.Mode ? change with { StrictSince = _strictSince } : change));
+}

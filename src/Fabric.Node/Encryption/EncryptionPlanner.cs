@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using Fabric.Cluster.Encryption;
+using Fabric.Datapath.Encryption;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Decides which peers' keys a node accepts, and with which keys it sends to each.</summary>
+/// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
+/// <param name="vteps">This node's.</param>
+internal sealed class EncryptionPlanner(
+    ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, SessionWatch sessions)
+{
+    /// <param name="cluster">Null while the cluster store has not been read. The peers of <paramref name="current"/> stay then.</param>
+    public EncryptionState Plan(
+        EncryptionState current, EncryptionMode mode, ImmutableArray<WireGuardKey> keys, ClusterKeys.State? cluster, WireGuardStatus status)
+    {
+        var peers =
+            from tunnel in tunnels.Values
+            where !keys.IsEmpty && !VtepsOf(tunnel.Peer).IsEmpty
+            let peer = cluster is null ? current.ByPeer.GetValueOrDefault(tunnel.Peer) : PeerOf(cluster.Members.GetValueOrDefault(tunnel.Peer)?.Published)
+            where peer?.PeerUid == tunnel.PeerUid
+            select peer with { Session = mode == EncryptionMode.Off ? null : Choose(peer, keys, current.SessionWith(peer.Peer), mode, status) };
+        return new EncryptionState(mode, keys, peers.ToImmutableSortedDictionary(peer => peer.Peer, peer => peer));
+    }
+
+    /// <summary>Keepalives show the peer that a session is in use, and try the newest one.</summary>
+    public ImmutableArray<PeerSession> SessionsOf(EncryptionState plan) =>
+    [
+        .. from peer in plan.ByPeer.Values
+           let newest = NewestOf(plan.Keys, peer)
+           from pair in Pairs(plan.Keys, peer)
+           let keys = new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey)
+           select new PeerSession(peer.Peer, pair.Own, pair.Peer, VtepsOf(peer.Peer), peer.Port, Sends: keys == peer.Session,
+               KeepsAlive: plan.Mode != EncryptionMode.Off && (keys == peer.Session || keys == newest)),
+    ];
+
+    /// <summary>Whether the kernel leads all tunnel packets to a peer into WireGuard.</summary>
+    public bool IsRouted(NodeName peer, WireGuardStatus status) => VtepsOf(peer).All(status.RoutedVteps.Contains);
+
+    private static SessionKeys NewestOf(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) => new(keys[^1].PublicKey, peer.Keys[^1].PublicKey);
+
+    private static EncryptionPeer? PeerOf(ClusterKeyEvent.KeysPublished? keys) =>
+        keys is not null && WireGuardLayout.IsValid(keys.Port, keys.Keys) ? new(keys.Node, keys.NodeUid, keys.Port, keys.Keys, null) : null;
+
+    /// <summary>The newest first.</summary>
+    private static IEnumerable<(WireGuardKey Own, WireGuardKey Peer)> Pairs(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) =>
+        keys.Reverse().SelectMany(_ => peer.Keys.Reverse(), (own, other) => (own, other));
+
+    private SessionKeys? Choose(EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
+    {
+        var candidates = Pairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
+        // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.
+        return mode == EncryptionMode.Strict || current is not null || IsRouted(peer.Peer, status)
+            ? candidates.FirstOrDefault(pair => pair == current || sessions.HasHandshake(pair)) ?? NewestOf(keys, peer)
+            : candidates.FirstOrDefault(sessions.HasRecentHandshake);
+    }
+
+    private ImmutableArray<IpAddress> VtepsOf(NodeName peer) =>
+        [.. (tunnels.GetValueOrDefault(peer)?.Vteps ?? []).Where(vtep => vteps.Any(own => own.IsV6 == vtep.IsV6))];
+}

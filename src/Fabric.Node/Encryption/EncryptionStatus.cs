@@ -1,0 +1,91 @@
+using Fabric.Datapath.Encryption;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Encryption in <c>fabric status</c> and <c>fabric mesh</c>, in the node's NodeNetwork, and in the metrics.</summary>
+internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, SessionWatch sessions,
+    ModeSelector modes, EncryptionJournal journal) : IFactSource, IMetricSource
+{
+    private const string Condition = "Encrypted";
+
+    private static readonly TimeSpan OverdueAfter = 3 * WireGuardLayout.SessionLifetime;
+
+    // Metrics are collected off the event loop.
+    private volatile Figures? _figures;
+
+    public NodeFacts AddTo(NodeFacts facts)
+    {
+        var (state, status) = (controller.Applied, controller.Status);
+        if (!options.Encryption.IsOn && !state.IsInUse)
+        {
+            _figures = null;
+            return facts.WithConditions(controller.Fault);
+        }
+        PeerSession[] silent =
+            [.. controller.Sessions.Where(session => session.KeepsAlive && sessions.IsSilent(session.Keys)).DistinctBy(session => session.Peer)];
+        var peers = facts.State.Tunnels.Keys.ToLookup(state.ProtectionOf);
+        (string Reason, string? Message)[] all =
+        [
+            ("NotSetUp", (controller.Fault ?? publisher.Fault) is { } fault ? $"encryption: {fault}" : null),
+            ("NoHandshake", Explain(silent)),
+            ("PeerWithoutKey", options.Encryption.IsOn && !state.Keys.IsEmpty ? ExplainKeyless(state, facts.State) : null),
+            ("ModeChanging", modes.Delay),
+            ("OldKeyInUse", ExplainOldKey()),
+        ];
+        var faults = Array.FindAll(all, f => f.Message is not null);
+        _figures = new Figures(
+            state.Mode, peers, silent.Length, controller.Refused, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions, faults.Length == 0);
+        facts = facts.WithConditions(faults.Select(f => f.Message))
+            with { PeerDetails = facts.PeerDetails.Add(WithStatistics(facts.State.Encryption, status)) };
+        return !options.Encryption.IsOn ? facts : facts.WithObjectCondition(faults is [var (reason, _), ..]
+            ? new NodeCondition(Condition, false, reason, string.Join("; ", faults.Select(f => f.Message)))
+            : peers[PeerProtection.Plaintext].Any() ? new NodeCondition(Condition, false, "Connecting", "handshakes with peers are in progress")
+            : new NodeCondition(Condition, true, state.Mode == EncryptionMode.Strict ? "Strict" : "WireGuard",
+                $"pod traffic to all peers is encrypted{(state.Mode == EncryptionMode.Strict ? ", and plaintext is refused" : "")}"));
+    }
+
+    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    {
+        var figures = _figures;
+        metrics.Set("fabric_encryption_mode", "1 for the encryption mode that is in effect: off, on or strict.", "mode",
+            Enum.GetValues<EncryptionMode>().Select(mode => (Names.Of(mode), mode == (figures?.Mode ?? EncryptionMode.Off) ? 1d : 0)));
+        if (figures is null || !options.Encryption.IsOn)
+            return Task.CompletedTask;
+        metrics.Set("fabric_encryption_healthy", "1 if encryption works as the options ask.", figures.IsHealthy);
+        metrics.Set("fabric_encryption_peers", "Peers by what happens to pods' packets to them: encrypted, plaintext or dropped.", "protection",
+            Enum.GetValues<PeerProtection>().Select(protection => (Names.Of(protection), (double)figures.Peers[protection].Count())));
+        metrics.Set("fabric_encryption_peers_without_handshake", "Peers with which WireGuard's handshakes fail.", figures.Silent);
+        metrics.Set("fabric_encryption_key_age_seconds", "The age of this node's oldest WireGuard key.", (facts.At - figures.KeyCreated)?.TotalSeconds ?? 0);
+        metrics.Counter("fabric_encryption_interruptions_total", "Times that the routes or rules of encryption were found missing.")
+            .IncTo(figures.Interruptions);
+        var refused = metrics.Counter("fabric_encryption_refused_packets_total", "Plaintext packets that strict mode has dropped.", "direction");
+        refused.WithLabels("received").IncTo(figures.Refused.Received);
+        refused.WithLabels("sent").IncTo(figures.Refused.Sent);
+        return Task.CompletedTask;
+    }
+
+    private static Func<PeerEntry, PeerEntry> WithStatistics(EncryptionState state, WireGuardStatus status) => entry =>
+        entry.Encryption is { } encryption && state.UsedOrNewestSession(entry.Peer) is { } session
+            ? entry with { Encryption = encryption with { Statistics = status.Sessions.GetValueOrDefault(session) } } : entry;
+
+    private static string? ExplainKeyless(EncryptionState state, NodeState node) =>
+        NodeList.Describe(node.Tunnels.Keys.Where(peer => !state.ByPeer.ContainsKey(peer))) is { } peers
+            ? $"no WireGuard key is known of {peers}, so pod traffic there is {(state.Mode == EncryptionMode.Strict ? "dropped" : "plaintext")}: "
+                + "see fabric status there"
+            : null;
+
+    private string? Explain(PeerSession[] silent) => silent is not [var first, ..] ? null
+        : $"WireGuard's handshakes with {NodeList.Describe(silent.Select(session => session.Peer))} fail: check that {first.Peer} is up, and that UDP passes between "
+            + $"port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
+
+    private string? ExplainOldKey() => keys.ObsoleteFor > OverdueAfter && NodeList.Describe(
+        controller.Sessions.Where(session => session.OwnKey == keys.Keys[0].Key && sessions.IsInUse(session.Keys)).Select(s => s.Peer).Distinct()) is { } users
+        ? $"the WireGuard key {keys.Keys[0].Key} can't be deleted while it is in use with {users}: check the agent there" : null;
+
+    private sealed record Figures(EncryptionMode Mode, ILookup<PeerProtection, NodeName> Peers, int Silent, (long Received, long Sent) Refused,
+        DateTimeOffset? KeyCreated, int Interruptions, bool IsHealthy);
+}

@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Fabric.Datapath.Encryption;
+using Fabric.Messages;
+using Fabric.Node.Base;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Keeps this node's private keys across reboots. Failures are <see cref="IOException"/>.</summary>
+internal interface IKeyStore
+{
+    /// <returns>The newest is last.</returns>
+    ImmutableArray<OwnKey> Load();
+
+    /// <summary>The keys are on the disk when this returns.</summary>
+    void Save(ImmutableArray<OwnKey> keys);
+}
+
+/// <summary>The one place that has the private keys beside the kernel: a file in the state directory that only root reads.</summary>
+/// <param name="nodeUid">A file that another node wrote, as in a cloned disk image, is ignored.</param>
+internal sealed class KeyFile(string directory, string nodeUid, Action<string> warn) : IKeyStore
+{
+    public const string Name = "wireguard-keys.json";
+
+    private readonly string _path = Path.Combine(directory, Name);
+
+    public ImmutableArray<OwnKey> Load()
+    {
+        if (!File.Exists(_path))
+            return [];
+        var stored = Parse(Guarded(() => File.ReadAllBytes(_path)));
+        if (stored?.NodeUid == nodeUid)
+            return [.. stored.Keys.Select(key => new OwnKey(new WireGuardKey(key.Generation, key.PublicKey), [.. key.PrivateKey], key.Created))];
+        warn($"{_path} {(stored is null ? "is damaged" : "belongs to another node")}, so this node creates a new WireGuard key");
+        return [];
+    }
+
+    public void Save(ImmutableArray<OwnKey> keys) => Guarded(() =>
+    {
+        if (keys.IsEmpty)
+            return AtomicFile.Delete(_path);
+        var stored = new StoredKeys(nodeUid,
+            [.. keys.Select(key => new StoredKey(key.Key.Generation, key.Key.PublicKey, key.Reveal().ToArray(), key.Created))]);
+        AtomicFile.Write(_path, JsonSerializer.SerializeToUtf8Bytes(stored, KeyFileJson.Default.StoredKeys), AtomicFile.Private);
+        return true;
+    });
+
+    /// <summary>The parser's message is not passed on, because it may quote the file.</summary>
+    private static StoredKeys? Parse(byte[] content)
+    {
+        try
+        {
+            var stored = JsonSerializer.Deserialize(content, KeyFileJson.Default.StoredKeys);
+            return stored?.Keys is [_] or [_, _] && Array.TrueForAll(stored.Keys, key => key?.PrivateKey.Length == PublicKey.Bytes)
+                && stored.Keys[^1].Generation - stored.Keys[0].Generation == stored.Keys.Length - 1 ? stored : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static T Guarded<T>(Func<T> access)
+    {
+        try
+        {
+            return access();
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+}
+
+internal sealed record StoredKeys(string NodeUid, StoredKey[] Keys);
+
+internal sealed record StoredKey(int Generation, PublicKey PublicKey, byte[] PrivateKey, DateTimeOffset Created);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(StoredKeys))]
+internal sealed partial class KeyFileJson : JsonSerializerContext;

@@ -1,0 +1,67 @@
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Cluster.Encryption;
+using Fabric.Datapath;
+using Fabric.Messages;
+using Fabric.Node.Base;
+using Fabric.Node.Cluster;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Tells the cluster the public keys that this node's kernel accepts.</summary>
+/// <remarks>It runs by itself, so that a slow store delays no change of the kernel. Lives on the event loop.</remarks>
+internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
+    EncryptionController controller, TimeProvider time, AgentLog log) : IAgentPart
+{
+    /// <summary>Also lets the follower see a write before it is compared again.</summary>
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
+
+    private readonly AsyncSignal _wake = new();
+
+    /// <summary>Why the cluster does not have this node's keys; null if nothing failed.</summary>
+    public string? Fault { get; private set; }
+
+    public Task RunAsync(CancellationToken cancellationToken)
+    {
+        controller.Passed += _wake.Set;
+        return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(_wake.Set, term), PublishAsync(term)], cancellationToken);
+    }
+
+    private async Task PublishAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (NextCommand() is not { } command || cluster.Entities is not { } entities)
+            {
+                Fault = null;
+                await _wake.WaitAsync(cancellationToken);
+                continue;
+            }
+            var fault = await entities.Of(ClusterKeys.Stream).AskAsync(command, cancellationToken) switch
+            {
+                AskResult.Rejected rejected => rejected.Reason.Message,
+                AskResult.Unavailable unavailable => $"this node's WireGuard keys can't be published: {unavailable.Reason}",
+                _ => null,
+            };
+            if (fault is not null && Fault is null)
+                log.Warn(fault);
+            Fault = fault;
+            await Task.Delay(MinInterval, time, cancellationToken);
+        }
+    }
+
+    private ClusterKeys.Command? NextCommand()
+    {
+        if (controller.Offered is not { } keys || published.State is not { } state)
+            return null;
+        var (name, options) = (node.Options.NodeName, node.Options.Encryption);
+        var known = state.Find(name, node.NodeUid)?.Published;
+        var reason = options.IsOn ? "its devices fail" : "encryption is off";
+        if (keys.IsEmpty)
+            return known is null ? null : new ClusterKeys.Command.Withdraw(new NodeRef(name, node.NodeUid), reason);
+        var wanted = new ClusterKeyEvent.KeysPublished(name, node.NodeUid, options.Port, keys, options.Mode == EncryptionMode.Strict);
+        // The leader would withdraw the keys of a node that is not a member.
+        return wanted != known && cluster.Read().Members.Any(m => m.Uid == node.NodeUid && !m.IsFormer) ? new ClusterKeys.Command.Publish(wanted) : null;
+    }
+}

@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using Fabric.Cluster.Encryption;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
+using Fabric.Messages;
+using Fabric.Node.Options;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Creates this node's keys, and deletes each when no peer uses it any more.</summary>
+/// <remarks>
+/// The kernels tell that: a session in use has regular handshakes, also while the peer's agent is down. So such a peer is not cut off, and a dead one delays
+/// nothing. Lives on the event loop.
+/// </remarks>
+internal sealed class KeyRing(NodeParameters node, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, AgentLog log)
+{
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(15);
+
+    private long? _obsoleteSince;
+    private long _failedAt;
+
+    /// <summary>The newest is last.</summary>
+    public ImmutableArray<OwnKey> Keys { get; private set; } = [];
+
+    /// <summary>Why a key could not be created or deleted; null if nothing failed.</summary>
+    public string? Fault { get; private set; }
+
+    /// <summary>For how long the cluster has known that the oldest key is to go.</summary>
+    public TimeSpan ObsoleteFor => _obsoleteSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+
+    /// <exception cref="AgentException">The keys can't be read.</exception>
+    public void Load()
+    {
+        try
+        {
+            Keys = store.Load();
+        }
+        catch (IOException e)
+        {
+            throw new AgentException($"the WireGuard keys can't be read: {e.Message}", e);
+        }
+    }
+
+    /// <param name="cluster">Null while the cluster store has not been read.</param>
+    public async Task UpdateAsync(EncryptionMode mode, ClusterKeys.State? cluster, CancellationToken cancellationToken)
+    {
+        var entry = cluster?.Find(node.Options.NodeName, node.NodeUid);
+        var obsolete = cluster is null ? [] : Obsolete(mode, entry);
+        _obsoleteSince = obsolete.IsEmpty ? null : _obsoleteSince ?? time.GetTimestamp();
+        if (Fault is not null && time.GetElapsedTime(_failedAt) < RetryInterval)
+            return;
+        try
+        {
+            if (ObsoleteFor > WireGuardLayout.SessionLifetime && !obsolete.Any(key => sessions.IsInUse(key.Key.PublicKey)))
+                Delete(obsolete);
+            else if (WhyNewKey(entry) is { } reason)
+                await CreateAsync(reason, cancellationToken);
+            Fault = null;
+        }
+        catch (Exception e) when (e is KernelException or IOException)
+        {
+            (Fault, _failedAt) = (e is IOException ? $"the WireGuard keys can't be saved: {e.Message}" : e.Message, time.GetTimestamp());
+        }
+    }
+
+    private ImmutableArray<OwnKey> Obsolete(EncryptionMode mode, ClusterKeys.Entry? entry) =>
+        mode == EncryptionMode.Off ? entry is null ? Keys : []
+        : Keys is [var old, var newest] && entry?.Published.Keys.Contains(newest.Key) == true ? [old] : [];
+
+    private string? WhyNewKey(ClusterKeys.Entry? entry) => Keys switch
+    {
+        _ when !node.Options.Encryption.IsOn => null,
+        [] => "this node had none",
+        [var only] when entry?.ExpiredKey == only.Key.PublicKey => "an operator asked for it",
+        [var only] when time.GetUtcNow() - only.Created >= node.Options.Encryption.KeyLifetime => "the previous one has reached --wireguard-key-lifetime",
+        _ => null,
+    };
+
+    private async Task CreateAsync(string reason, CancellationToken cancellationToken)
+    {
+        var key = await wireGuard.CreateKeyAsync(Keys.IsEmpty ? 1 : Keys[^1].Key.Generation + 1, cancellationToken);
+        Save(Keys.Add(key));
+        log.Info($"created the WireGuard key {key.Key}, because {reason}");
+    }
+
+    private void Delete(ImmutableArray<OwnKey> obsolete)
+    {
+        Save(Keys.RemoveRange(obsolete));
+        _obsoleteSince = null;
+        log.Info($"deleted the WireGuard key {string.Join(" and ", obsolete.Select(key => key.Key))}, which no peer uses any more");
+    }
+
+    private void Save(ImmutableArray<OwnKey> keys)
+    {
+        store.Save(keys);
+        Keys = keys;
+    }
+}

@@ -1,0 +1,36 @@
+using Fabric.Actors;
+using Fabric.Cluster.Encryption;
+using Fabric.Messages;
+using Fabric.Node.Cluster;
+using Fabric.Node.Endpoints;
+using Fabric.Node.Options;
+using Microsoft.AspNetCore.Http;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>The admin route of <c>fabric encryption rotate</c>.</summary>
+internal sealed class KeyRotationRoute(NodeOptions options, NodeReader reader, ClusterLink cluster, TimeProvider time) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes => [new(AdminPaths.RotateKeys, RotateAsync) { Method = HttpMethods.Post, ChecksParameters = true }];
+
+    private async Task RotateAsync(AdminRequest request)
+    {
+        var parameters = new OperationParameters(request.Query);
+        var isOfAll = parameters.Flag("all");
+        var node = isOfAll ? (NodeName?)null : parameters.Node();
+        if (parameters.Fault() is { } fault)
+            throw new AdminException(400, fault);
+        var command = new ClusterKeys.Command.Rotate(node, $"by the operator, on node {options.NodeName}");
+        var done = await reader.OnLoopAsync(() => AskAsync(command, request.Aborted), request.Aborted) switch
+        {
+            AskResult.Rejected rejected => throw new AdminException(404, rejected.Reason.Message),
+            AskResult.Unavailable unavailable => throw new AdminException(503, $"outcome unknown: {unavailable.Reason}. It is safe to repeat the command"),
+            _ => $"{(isOfAll ? "every node" : $"node {node}")} creates a new key, and deletes the old one 3 minutes after its last use. fabric mesh shows the keys",
+        };
+        await request.WriteAsync(new OperationAnswer(time.GetUtcNow(), options.NodeName, done), AdminJson.Default.OperationAnswer);
+    }
+
+    private Task<AskResult> AskAsync(ClusterKeys.Command command, CancellationToken cancellationToken) =>
+        (cluster.Entities ?? throw new AdminException(503, "this node has not joined the cluster yet"))
+            .Of(ClusterKeys.Stream).AskAsync(command, cancellationToken);
+}

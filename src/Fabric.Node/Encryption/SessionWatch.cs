@@ -1,0 +1,42 @@
+using Fabric.Datapath.Encryption;
+using Fabric.Messages;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Notes when each session's last handshake changes. The kernel's own times are of the wall clock, which may jump.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class SessionWatch(TimeProvider time)
+{
+    /// <summary>WireGuard repeats a handshake every 5 s.</summary>
+    private static readonly TimeSpan FirstHandshakeTimeout = TimeSpan.FromSeconds(20);
+
+    private Dictionary<SessionKeys, Seen>? _seen;
+
+    public void Observe(WireGuardStatus status)
+    {
+        var (before, now) = (_seen, time.GetTimestamp());
+        _seen = status.Sessions.ToDictionary(session => session.Key, session =>
+            before?.GetValueOrDefault(session.Key) is { } seen && seen.Handshake == session.Value.LastHandshake ? seen
+            : new Seen(session.Value.LastHandshake, now, IsRecent: before is not null && session.Value.LastHandshake is not null));
+    }
+
+    /// <summary>Called when peers may drop their sessions with this node, so that the handshakes so far prove nothing.</summary>
+    public void Distrust() => _seen = _seen?.ToDictionary(session => session.Key, session => session.Value with { IsRecent = false });
+
+    public bool HasHandshake(SessionKeys keys) => Find(keys)?.Handshake is not null;
+
+    /// <summary>Whether a handshake has succeeded since this agent's start and the last <see cref="Distrust"/>.</summary>
+    public bool HasRecentHandshake(SessionKeys keys) => Find(keys) is { IsRecent: true };
+
+    /// <summary>Whether the handshakes of a session with keepalives have stopped, or never began.</summary>
+    public bool IsSilent(SessionKeys keys) =>
+        Find(keys) is { } seen && time.GetElapsedTime(seen.Since) > (seen.Handshake is null ? FirstHandshakeTimeout : WireGuardLayout.SessionLifetime);
+
+    public bool IsInUse(SessionKeys keys) => HasHandshake(keys) && !IsSilent(keys);
+
+    public bool IsInUse(PublicKey ownKey) => _seen?.Keys.Any(keys => keys.OwnKey == ownKey && IsInUse(keys)) == true;
+
+    private Seen? Find(SessionKeys keys) => _seen?.GetValueOrDefault(keys);
+
+    private sealed record Seen(DateTimeOffset? Handshake, long Since, bool IsRecent);
+}

@@ -1,0 +1,74 @@
+using System.Text.Json.Nodes;
+using Fabric.Lab;
+using Fabric.Messages;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>What the tests of encryption do to nodes, and ask of them.</summary>
+internal static class EncryptedNodes
+{
+    /// <summary>An unused key is deleted after three minutes.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(7);
+
+    public static string? Missing => LabDatapath.Default.IsKernel ? null : "needs the kernel datapath: scripts/test-kernel.sh runs it";
+
+    public static void SetMode(EndToEndNode node, EncryptionMode mode) => (node.Options["encryption"], node.Options["encryption-strict"]) =
+        (mode == EncryptionMode.Off ? "off" : "wireguard", mode == EncryptionMode.Strict ? "on" : "off");
+
+    public static async Task RollOutAsync(IEnumerable<EndToEndNode> nodes, EncryptionMode mode)
+    {
+        foreach (var node in nodes)
+        {
+            SetMode(node, mode);
+            await node.CrashAndRestartAsync();
+        }
+    }
+
+    /// <summary>Waits until each node has one key, and encrypts to all others.</summary>
+    public static async Task AwaitModeAsync(IReadOnlyList<EndToEndNode> nodes, EncryptionMode mode)
+    {
+        foreach (var node in nodes)
+        {
+            await AwaitMeshAsync(node, $"encrypts in the mode {mode}", mesh => mesh.Encryption is { Keys.Length: 1 } own && own.Mode == mode
+                && mesh.Peers.Count(peer => peer.Encryption is { Protection: PeerProtection.Encrypted, Statistics.LastHandshake: not null })
+                    == nodes.Count - 1);
+        }
+    }
+
+    /// <summary>Asks once a second, because each question costs the guest much.</summary>
+    public static async Task AwaitMeshAsync(EndToEndNode node, string what, Func<MeshAnswer, bool> holds)
+    {
+        using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        await LabWait.UntilAsync(async () => await pace.WaitForNextTickAsync() && holds(await NodeAdmin.MeshAsync(node)), $"{node.Lab.Name} {what}", Timeout);
+    }
+
+    public static Task AwaitConditionAsync(EndToEndNode node, string text) => LabWait.UntilAsync(
+        async () => (await NodeAdmin.StatusAsync(node)).Conditions.Any(condition => condition.Contains(text, StringComparison.Ordinal)),
+        $"{node.Lab.Name} reports '{text}'", Timeout);
+
+    public static void AwaitMtu(Pod pod, int bytes) => LabWait.Until(
+        () => JsonNode.Parse(pod.Namespace.Ip("-json", "link", "show", "eth0"))![0]!["mtu"]!.GetValue<int>() == bytes, $"{pod.Address} has the MTU {bytes}", Timeout);
+
+    /// <summary>Takes from a node all that a reboot takes, and gives its next agent another boot id. The pods must be gone.</summary>
+    public static void Reboot(EndToEndNode node)
+    {
+        node.Agent!.Kill();
+        node.Ovs.KillVswitchd();
+        node.Namespace.Run("sh", "-ec", """
+            ovs-dpctl del-dp system@ovs-system
+            ip link delete group 64185
+            nft flush ruleset
+            for family in -4 -6; do ip $family rule delete priority 6413 || true; ip $family route flush table 4205838340 || true; done
+            """);
+        var (id, program) = (Path.Combine(node.Ovs.Folder, "boot_id"), Path.Combine(node.Ovs.Folder, "booted-agent"));
+        File.WriteAllText(id, $"{Guid.NewGuid()}\n");
+        File.WriteAllText(program, $"""
+            #!/bin/sh
+            exec unshare --mount --propagation slave sh -ec 'mount --bind {id} /proc/sys/kernel/random/boot_id; exec {Shipped.Agent} "$@"' sh "$@"
+
+            """);
+        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        node.Program = program;
+        node.Ovs.StartVswitchd();
+    }
+}

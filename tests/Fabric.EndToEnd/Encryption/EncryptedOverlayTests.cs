@@ -1,0 +1,95 @@
+using Fabric.Lab;
+using Fabric.Messages;
+using static Fabric.EndToEnd.EncryptedNodes;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>The other overlays and the other IP family, on nodes with a second NIC and strict reverse path filtering.</summary>
+[Trait("Tier", "all")]
+public sealed class EncryptedOverlayTests
+{
+    [SkippableTheory]
+    [InlineData("geneve", true, 1338)]
+    [InlineData("gre", false, 1398)]
+    public Task Running_connections_are_encrypted_once_a_blocked_port_is_opened(string overlay, bool isV6, int mtu) =>
+        RunAsync(new TwoNicLab(("overlay", overlay)) { HasIpv6Underlay = isV6 }, lab => SwitchOnAsync(lab, mtu));
+
+    [SkippableFact]
+    public Task Each_alert_of_encryption_fires_on_its_fault() => RunAsync(new TwoNicLab(("metrics-address", $":{LabPrometheus.MetricsPort}"),
+        ("encryption", "wireguard"), ("encryption-strict", "on")), async lab =>
+    {
+        using var prometheus = new LabPrometheus(lab.Nodes);
+        var fired = new SortedSet<string>(StringComparer.Ordinal);
+        LabWait.Until(() => prometheus.Query("fabric_encryption_healthy == 1").Count == 2 && !Firing().Any(), "all is quiet", EncryptedNodes.Timeout);
+
+        lab.Second.Namespace.Run("bash", "-c", $"ip rule delete priority 6413; nft delete table inet fabric-encryption; echo >/dev/udp/{lab.First.Lab.Address}/4789");
+        MustFire("FabricEncryptionInterrupted", "FabricPlaintextRefused");
+        BlockWireGuard(lab.Second);
+        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.RotateKeys}?node={lab.First.Lab.Name}");
+        MustFire("FabricWireGuardHandshakesFail", "FabricEncryptionIncomplete");
+
+        Assert.Equal(LabPrometheus.AlertsOf("fabric-encryption"), fired);
+
+        IEnumerable<string> Firing() => prometheus.Firing().Intersect(LabPrometheus.AlertsOf("fabric-encryption"));
+
+        void MustFire(params string[] alerts)
+        {
+            LabWait.Until(() => !alerts.Except(Firing()).Any(), $"{string.Join(" and ", alerts)} fire", EncryptedNodes.Timeout);
+            fired.UnionWith(alerts);
+        }
+    });
+
+    private static async Task RunAsync(TwoNicLab lab, Func<TwoNicLab, Task> test)
+    {
+        try
+        {
+            await lab.InitializeAsync();
+            await lab.TestAsync(() => test(lab));
+        }
+        finally
+        {
+            await lab.DisposeAsync();
+        }
+    }
+
+    private static void BlockWireGuard(EndToEndNode node) =>
+        node.Namespace.Run("nft", "table inet fab-t { chain wall { type filter hook prerouting priority 0; udp dport 61820-61823 drop; }; }");
+
+    private static async Task SwitchOnAsync(TwoNicLab lab, int mtu)
+    {
+        using Pod one = await lab.First.AddPodAsync(), other = await lab.Second.AddPodAsync();
+        LabWait.Until(() => one.Pings(other.Address), "the pods talk", EncryptedNodes.Timeout);
+        using var running = await MarkedTraffic.StartAsync(lab.Underlay, one, (other, other.Address));
+        BlockWireGuard(lab.Second);
+
+        await RollOutAsync(lab.Nodes, EncryptionMode.On);
+        await AwaitConditionAsync(lab.First, $"handshakes with node {lab.Second.Lab.Name} fail");
+        lab.Second.Namespace.Run("nft", "delete table inet fab-t");
+        await AwaitModeAsync(lab.Nodes, EncryptionMode.On);
+
+        using var encrypted = await MarkedTraffic.StartAsync(lab.Underlay, one, (other, other.Address));
+        Assert.All([one, other], pod => AwaitMtu(pod, mtu));
+        Assert.True(one.PingsWhole(other.Address, mtu));
+        MarkedTraffic.Ping(other.Namespace, one.Address);
+        await running.MustKeepConnectionsAsync();
+        await encrypted.MustHaveLostNothingAsync();
+        encrypted.MustHaveLeakedNothing();
+        Assert.Equal(0, encrypted.Capture.Count("ip[6:2] & 0x3fff != 0 or ip6[6] == 44").Packets);
+        Assert.True(running.IsMarkerSeen);
+    }
+
+    /// <summary>The default route leads through a NIC that reaches no other node.</summary>
+    private sealed class TwoNicLab(params (string, string)[] options) : EndToEndLab(2, [("lease-duration", "60s"), ("log-level", "information"), .. options])
+    {
+        protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
+
+        protected override void Prepare(EndToEndNode node) => node.Namespace.Run("sh", "-ec", $"""
+            sysctl -qw net.ipv4.conf.default.rp_filter=1
+            ip link add fabt-other type veth peer name fabt-void
+            ip address add 192.0.2.{node.Lab.Index}/24 dev fabt-other
+            ip link set fabt-other up
+            ip link set fabt-void up
+            ip route add default via 192.0.2.254
+            """);
+    }
+}

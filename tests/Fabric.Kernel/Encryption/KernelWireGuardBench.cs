@@ -1,0 +1,109 @@
+using System.Net;
+using System.Net.Sockets;
+using Fabric.Contracts;
+using Fabric.Datapath.Encryption;
+using Fabric.Linux;
+using Fabric.Messages;
+
+namespace Fabric.Kernel;
+
+/// <summary>The tests' own network namespace is the machine. Its peer is another namespace, which <c>wg</c> configures.</summary>
+internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
+{
+    public const int TunnelPort = 14_789;
+
+    private const string Wire = "fabt-wgwire";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    private readonly LabNamespace _peer = LabNamespace.Create("wg", ipv6: true);
+    private readonly string _peerSecret = LabCommand.Run("wg", "genkey").Trim();
+    private readonly IpAddress _vtep;
+    private readonly LinuxWireGuard _subject;
+    private readonly Socket _ownSocket, _peerSocket;
+
+    public KernelWireGuardBench(bool isV6)
+    {
+        (_vtep, PeerVtep) = (IpAddress.Parse(isV6 ? "2001:2::1" : "198.18.0.1"), IpAddress.Parse(isV6 ? "2001:2::2" : "198.18.0.2"));
+        LabCommand.Run("ip", "link", "add", Wire, "type", "veth", "peer", "name", Wire, "netns", _peer.Name);
+        foreach (var (end, address) in ((LabNamespace, IpAddress)[])[(LabNamespace.Current, _vtep), (_peer, PeerVtep)])
+            end.Run("sh", "-ec", $"ip address add {address}/{(isV6 ? "64" : "24")} dev {Wire} {(isV6 ? "nodad" : "")}; ip link set {Wire} up");
+        // As the agent sets it for the gateway.
+        LabCommand.Run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0");
+        _peer.Run("sh", "-ec", $$"""
+            sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.default.rp_filter=0
+            nft 'table inet fab-t { chain input { type filter hook input priority 0; iifname "{{Wire}}" udp dport {{TunnelPort}} counter; }; }'
+            """);
+        PeerKey = PublicKey.Parse(LabCommand.Run("sh", "-c", $"echo {_peerSecret} | wg pubkey").Trim());
+        _subject = NewAgent();
+        using var entered = NetworkNamespace.Open(_peer.NetnsPath);
+        (_ownSocket, _peerSocket) = (Bound(_vtep), entered.Run(() => Bound(PeerVtep)));
+    }
+
+    public override IWireGuard Subject => _subject;
+
+    public override IpAddress PeerVtep { get; }
+
+    protected override PublicKey PeerKey { get; }
+
+    /// <summary>The same kernel, as the next agent finds it.</summary>
+    public LinuxWireGuard NewAgent() => new(new WireGuardSettings(TunnelPort, [_vtep], Port, 1500), Sysctl.Proc, TimeProvider.System);
+
+    public override Task AcceptAtPeerAsync(PeerSession session)
+    {
+        var (device, own) = ($"wg{session.Device}", new IPEndPoint(_vtep.ToNet(), Port + session.Device));
+        _peer.Run("sh", "-ec", $"""
+            ip link add {device} type wireguard
+            echo {_peerSecret} | wg set {device} private-key /dev/stdin listen-port {session.EndpointPort} \
+              peer {session.OwnKey} allowed-ips {_vtep} endpoint {own} persistent-keepalive 25
+            ip link set {device} up
+            """);
+        return Task.CompletedTask;
+    }
+
+    public override Task AwaitHandshakeAsync(PeerSession session) => LabWait.UntilAsync(
+        async () => (await Subject.ReadAsync(default)).Sessions[session.Keys].LastHandshake is not null, "a handshake succeeds", Timeout);
+
+    public override async Task<Delivery> SendAsync()
+    {
+        var before = PlaintextAtPeer();
+        try
+        {
+            await _ownSocket.SendToAsync(new byte[100], new IPEndPoint(PeerVtep.ToNet(), TunnelPort));
+        }
+        catch (SocketException)
+        {
+            return Delivery.Lost;
+        }
+        await _peerSocket.ReceiveAsync(new byte[100]).WaitAsync(Timeout);
+        return PlaintextAtPeer() == before ? Delivery.Encrypted : Delivery.Plaintext;
+    }
+
+    public override async Task<Delivery> ReceivePlaintextAsync()
+    {
+        var before = (await Subject.ReadAsync(default)).Refused.Received;
+        await _peerSocket.SendToAsync(new byte[100], new IPEndPoint(_vtep.ToNet(), TunnelPort));
+        await LabWait.UntilAsync(async () => _ownSocket.Available > 0 || (await Subject.ReadAsync(default)).Refused.Received > before,
+            "the packet arrives or is counted", Timeout);
+        return _ownSocket.Available > 0 && await _ownSocket.ReceiveAsync(new byte[100]) > 0 ? Delivery.Plaintext : Delivery.RefusedPlaintext;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await ApplyAsync([], isStrict: false);
+        _subject.Dispose();
+        _ownSocket.Dispose();
+        _peerSocket.Dispose();
+        LabCommand.Run("ip", "link", "delete", Wire);
+        _peer.Dispose();
+    }
+
+    private static Socket Bound(IpAddress address)
+    {
+        var socket = new Socket(address.NetFamily, SocketType.Dgram, ProtocolType.Udp);
+        socket.Bind(new IPEndPoint(address.ToNet(), TunnelPort));
+        return socket;
+    }
+
+    private string PlaintextAtPeer() => _peer.Run("nft", "list", "table", "inet", "fab-t");
+}

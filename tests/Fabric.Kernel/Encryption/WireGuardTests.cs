@@ -1,0 +1,94 @@
+using System.Net;
+using System.Net.Sockets;
+using Fabric.Contracts;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Encryption;
+using Fabric.Messages;
+
+namespace Fabric.Kernel;
+
+[Collection(nameof(WireGuardContract))]
+public sealed class WireGuardOverIpv6Tests : WireGuardContract
+{
+    protected override async Task RunOnBenchAsync(Func<WireGuardBench, Task> test, string name)
+    {
+        await using var bench = new KernelWireGuardBench(isV6: true);
+        await test(bench);
+    }
+}
+
+/// <summary>The kernel's WireGuard as Fabric configures it, compared with <c>wg</c>.</summary>
+[Collection(nameof(WireGuardContract))]
+public sealed class WireGuardTests : WireGuardContract
+{
+    [Fact]
+    public async Task Among_1000_peers_a_changed_one_touches_no_other()
+    {
+        await using var bench = new KernelWireGuardBench(isV6: false);
+        var key = await bench.Subject.CreateKeyAsync(1, default);
+        var (live, random) = (bench.SessionOf(key, sends: true), new Random(1));
+        PeerSession[] sessions =
+        [
+            live, .. Enumerable.Range(1, 999).Select(i => live with { PeerKey = NewKey(), Vteps = [IpAddress.Parse("198.18.8.0").Plus((uint)i)], KeepsAlive = false }),
+        ];
+        await bench.ApplyAsync([key], isStrict: true, sessions);
+        await bench.AcceptAtPeerAsync(live);
+        await bench.AwaitHandshakeAsync(live);
+        var before = Peers();
+        Assert.Equal(1000, before.Length);
+        Assert.Equal(1000, (await bench.Subject.ReadAsync(default)).RoutedVteps.Count);
+
+        sessions[500] = sessions[500] with { PeerKey = NewKey() };
+        var changes = await bench.ApplyAsync([key], isStrict: true, sessions);
+
+        Assert.Equal("peers of fabric-wg3: 1 added or changed, 1 removed", Assert.Single(changes));
+        Assert.StartsWith($"{sessions[500].PeerKey} ", Assert.Single(Peers().Except(before)), StringComparison.Ordinal);
+        Assert.Single(before.Except(Peers()));
+        using var next = bench.NewAgent();
+        Assert.True((await next.ReadAsync(default)).IsStrict);
+        Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
+
+        WireGuardKey NewKey() => new(1, new PublicKey([.. Enumerable.Range(0, PublicKey.Bytes).Select(_ => (byte)random.Next(128))]));
+
+        // Key, endpoint, allowed IPs, and whether there has been a handshake.
+        static string[] Peers() =>
+            [.. LabCommand.Run("wg", "show", "fabric-wg3", "dump").Trim().Split('\n').Skip(1).Select(line => line.Split('\t')).Select(f => $"{f[0]} {f[2]} {f[3]} {f[4] != "0"}")];
+    }
+
+    [Theory]
+    [InlineData("nft delete table inet fabric-encryption")]
+    [InlineData("nft flush chain inet fabric-encryption input")]
+    [InlineData("nft insert rule inet fabric-encryption input accept")]
+    [InlineData("nft 'add table inet fabric-encryption { flags dormant; }'")]
+    [InlineData("ip rule delete priority 6413")]
+    [InlineData("ip route flush table 4205838340")]
+    public async Task Damage_to_strict_mode_is_seen_and_repaired_and_lets_no_plaintext_out(string damage)
+    {
+        await using var bench = new KernelWireGuardBench(isV6: false);
+        await bench.ApplyAsync([], isStrict: true);
+
+        LabCommand.Run("sh", "-c", damage);
+
+        Assert.False((await bench.Subject.ReadAsync(default)).IsStrict);
+        Assert.Equal(Delivery.Lost, await bench.SendAsync());
+        await bench.ApplyAsync([], isStrict: true);
+        Assert.True((await bench.Subject.ReadAsync(default)).IsStrict);
+    }
+
+    [Fact]
+    public async Task A_port_that_another_program_has_is_named()
+    {
+        await using var bench = new KernelWireGuardBench(isV6: false);
+        using var other = new UdpClient(new IPEndPoint(IPAddress.Any, WireGuardBench.Port + 3));
+
+        var failure = await Assert.ThrowsAsync<KernelException>(() => bench.Subject.CreateKeyAsync(1, default));
+
+        Assert.Contains($"another program uses UDP port {WireGuardBench.Port + 3}", failure.Message, StringComparison.Ordinal);
+    }
+
+    protected override async Task RunOnBenchAsync(Func<WireGuardBench, Task> test, string name)
+    {
+        await using var bench = new KernelWireGuardBench(isV6: false);
+        await test(bench);
+    }
+}
