@@ -38,6 +38,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("services", true, results => ServiceBenchmark.RunAsync(results, rounds)),
     ("datapath", true, results => DatapathBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("routing", true, results => RoutingBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("encryption", true, results => RoutingBenchmark.EncryptAsync(results, Math.Max(1, rounds / 12))),
     ("bgp", true, results => BgpBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("traffic", true, results => TrafficBenchmark.ConnectAsync(results, Math.Max(1, rounds / 20))),
     ("conntrack", true, results => ConntrackBenchmark.RunAsync(results, build, Math.Max(1, rounds / 6))),
