@@ -46,6 +46,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
 
         _manual.Run(Page, "Before you install");
         MustNameAMissingModule();
+        MustNameABlockedWireGuardPort();
         MustNameUnderlayFaults("-f values.yaml", ("overlay-port", "UDP port 4789 of node"), ("underlay-mtu", "are lost above 1400 bytes"));
 
         _manual.Shell("helm install fabric charts/fabric -n fabric-system --create-namespace -f values.yaml --wait");
@@ -78,6 +79,12 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             return;
         _manual.Shell("echo 'options: {datapath-type: system, overlay: gre}' >kernel.yaml");
         MustName("-f values.yaml -f kernel.yaml", "kernel-modules", $"lacks the module {module}");
+    }
+
+    private void MustNameABlockedWireGuardPort()
+    {
+        _manual.Shell("echo 'options: {datapath-type: system, encryption: wireguard, encryption-strict: on}' >encrypted.yaml");
+        DropOnTheWire("udp dport 61822", () => MustName("-f values.yaml -f encrypted.yaml", "wireguard-ports", "UDP port 61822 of node"));
     }
 
     private void MustNameUnderlayFaults(string options, (string Check, string Text) blocked, (string Check, string Text) small)

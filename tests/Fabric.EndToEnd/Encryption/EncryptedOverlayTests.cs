@@ -39,6 +39,24 @@ public sealed class EncryptedOverlayTests
         }
     });
 
+    [SkippableFact]
+    public Task A_new_strict_cluster_reports_no_gap_and_uninstalls_without_remains() =>
+        RunAsync(new TwoNicLab(("encryption", "wireguard"), ("encryption-strict", "on"), ("remoting-address", "")) { HasIpv6Underlay = true }, async lab =>
+    {
+        await AwaitModeAsync(lab.Nodes, EncryptionMode.Strict);
+        await LabWait.UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "status", "--node", lab.Second.Lab.Name)).ExitCode == 0,
+            "the agents reach each other", EncryptedNodes.Timeout);
+
+        var report = await FabricTool.RunAsync(lab.First, "encryption", "report");
+        Assert.Contains("1 of 1 pairs refused plaintext all the time", report.MustEndWith(0).Stdout, StringComparison.Ordinal);
+
+        lab.Second.Agent!.Terminate();
+        UninstallTests.Uninstall(lab.Second);
+        Assert.DoesNotMatch("fabric-wg|fabric-encryption|6413|4205838340",
+            lab.Second.Namespace.Run("sh", "-ec", "ip link; nft list tables; for family in -4 -6; do ip $family rule; ip $family route show table all; done"));
+        Assert.False(Directory.Exists(lab.Second.Options["state-dir"]));
+    });
+
     private static async Task RunAsync(TwoNicLab lab, Func<TwoNicLab, Task> test)
     {
         try
