@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# test-kernel.sh RESULTS quick|all|routing: runs the tests of the kernel datapath, as root, once the solution and out/ are built.
+# test-kernel.sh RESULTS quick|all|routing|encryption: runs the tests of the kernel datapath, as root, once the solution and out/ are built.
 #
 # They run on this machine if its kernel has the openvswitch module, else in one guest (guest.sh). The API server runs
 # outside the guest. Writes Fabric.Kernel.trx and Fabric.Kernel.time into the directory RESULTS.
 #
-#   quick     tests/Fabric.Kernel
-#   all       also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
-#   routing   the tests of routing, BGP and encryption, as Fabric.Kernel.Routing. They take so long in a guest that they get one of their own
+#   quick        tests/Fabric.Kernel
+#   all          also the tests with the trait Tier=kernel, and in the guest those of other projects that are listed below
+#   routing      the tests of routing and BGP, as Fabric.Kernel.Routing. They take so long in a guest that they get one of their own
+#   encryption   likewise those of encryption, as Fabric.Kernel.Encryption
 #
 #   KERNEL_FILTER=EXPRESSION   runs the tests that this filter of dotnet test selects, instead of the tier's
 set -euo pipefail
@@ -26,9 +27,9 @@ matrix=(
   Fabric.Node.Tests.Pipeline.{Pipeline,Policy,Service,ServiceConnection,HostService,Egress}TrafficTests
   Fabric.Node.Tests.Pipeline.PipelineSecurityTests
 )
-routing=(Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp,Encryption,EncryptedOverlay}Tests)
+routing=(Fabric.EndToEnd.{RoutingMode,DirectRouting,Bgp}Tests)
 
-name_of() { if [ "$1" = routing ]; then echo Fabric.Kernel.Routing; else echo Fabric.Kernel; fi; }
+name_of() { if [[ $1 == @(quick|all) ]]; then echo Fabric.Kernel; else echo "Fabric.Kernel.${1^}"; fi; }
 
 assembly() { echo "$root/tests/$1/bin/Release/net10.0/$1.dll"; }
 
@@ -39,6 +40,7 @@ run_isolated() {
     quick) filter+='&Tier!=all' ;;
     all) projects+=(Fabric.Linux.Tests) filter+='|Tier=kernel' ;;
     routing) projects=(Fabric.EndToEnd) filter=$(printf '|FullyQualifiedName~%s' "${routing[@]}" | cut -c2-) ;;
+    encryption) projects=(Fabric.EndToEnd) filter='FullyQualifiedName~Fabric.EndToEnd.Encrypt' ;;
   esac
   ip link set lo up
   mkdir -p /run/netns
@@ -78,8 +80,8 @@ case ${1:-} in
     exit ;;
 esac
 
-if [ $# != 2 ] || [[ $2 != @(quick|all|routing) ]]; then
-  echo 'usage: test-kernel.sh RESULTS quick|all|routing' >&2
+if [ $# != 2 ] || [[ $2 != @(quick|all|routing|encryption) ]]; then
+  echo 'usage: test-kernel.sh RESULTS quick|all|routing|encryption' >&2
   exit 2
 fi
 mkdir -p "$1"

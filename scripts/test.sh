@@ -69,7 +69,7 @@ run_lane() {
     if [[ $name == "$kernel"* ]]; then
       # The guest is the longest job and can use one processor only. With an equal share it would end long after all others.
       command=(nice -n -10 scripts/test-kernel.sh "$results" "$TEST_TIER")
-      if [ "$name" = "$kernel.Routing" ]; then command=(scripts/test-kernel.sh "$results" routing); fi
+      if [ "$name" != "$kernel" ]; then command=(scripts/test-kernel.sh "$results" "$(tr '[:upper:]' '[:lower:]' <<<"${name##*.}")"); fi
       # It makes its own namespaces. This one ends all its processes when the run is interrupted.
       if [ "$isolated" = 1 ]; then command=(unshare --pid --fork --kill-child --mount-proc "${command[@]}"); fi
     elif [ "$isolated" = 1 ]; then
@@ -180,7 +180,7 @@ before=$(ls /run/netns 2>/dev/null | grep '^fab-t')
 parts=() timed=() beside=()
 for name in "${names[@]}"; do
   if [ "$name" = "$kernel" ]; then
-    if [ "$TEST_TIER" = all ] && scripts/guest.sh --needed; then parts=("$name.Routing" "${parts[@]}"); fi
+    if [ "$TEST_TIER" = all ] && scripts/guest.sh --needed; then parts=("$name".{Routing,Encryption} "${parts[@]}"); fi
     parts=("$name" "${parts[@]}")
   # Longer than all others together, so both lanes take part in it, by the first letters of its classes.
   elif [ $# = 0 ] && [ "$name" = Fabric.EndToEnd ]; then parts+=("$name".{A-C,D-J,K-O,P-P,Q-Z})

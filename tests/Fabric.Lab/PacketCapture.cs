@@ -32,12 +32,15 @@ public sealed partial class PacketCapture : IDisposable
     /// <summary>The packets so far that match a filter of pcap-filter(7), and their bytes from the IP header on.</summary>
     public (long Packets, long Bytes) Count(string filter)
     {
-        var frames = FrameLength().Matches(LabCommand.Run("tcpdump", "-Z", "root", "-nn", "-e", "-q", "-r", _file, filter));
+        var frames = FrameLength().Matches(List(filter));
         return (frames.Count, frames.Sum(frame => long.Parse(frame.Groups[1].Value, CultureInfo.InvariantCulture) - EthernetHeaderBytes));
     }
 
     /// <summary>Whether any frame so far has these bytes.</summary>
     public bool Contains(ReadOnlySpan<byte> bytes) => File.ReadAllBytes(_file).AsSpan().IndexOf(bytes) >= 0;
+
+    /// <summary>A line for each packet so far that matches a filter.</summary>
+    public string List(string filter) => LabCommand.Run("tcpdump", "-Z", "root", "-nn", "-e", "-q", "-r", _file, filter);
 
     public void Dispose()
     {

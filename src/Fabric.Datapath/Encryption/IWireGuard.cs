@@ -21,7 +21,13 @@ public interface IWireGuard
 /// <param name="OverlayPort">0 for GRE.</param>
 /// <param name="Port">The first of this node's UDP ports.</param>
 /// <param name="MtuBytes">The largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
-public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress> Vteps, int Port, int MtuBytes);
+public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress> Vteps, int Port, int MtuBytes)
+{
+    private const byte Udp = 17, Gre = 47;
+
+    /// <summary>The IP protocol number of tunnel packets.</summary>
+    public byte OverlayProtocol => OverlayPort == 0 ? Gre : Udp;
+}
 
 /// <summary>A key with its private half. It is a class so that no <c>ToString</c> or serializer prints that.</summary>
 public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, DateTimeOffset created)
@@ -35,7 +41,11 @@ public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, Da
 
 /// <param name="Keys">At most two, of consecutive generations.</param>
 /// <param name="ClusterCidrs">Strict mode drops unencapsulated packets between these addresses too.</param>
-public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<PeerSession> Sessions, bool IsStrict, ImmutableArray<Cidr> ClusterCidrs);
+public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<PeerSession> Sessions, bool IsStrict, ImmutableArray<Cidr> ClusterCidrs)
+{
+    /// <summary>Whether the kernel is to have nothing of encryption.</summary>
+    public bool IsEmpty => Keys.IsEmpty && !IsStrict;
+}
 
 /// <summary>A peer of a WireGuard device: one key of this node with one key of another node.</summary>
 /// <param name="Vteps">The peer's that this node can reach. WireGuard's packets go to the first.</param>

@@ -15,10 +15,8 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     /// <summary>Before the rules of direct routing.</summary>
     private const uint Priority = 6_413;
 
-    private const byte Udp = 17, Gre = 47;
-
     private IEnumerable<OutputRule> Rules => settings.Vteps.Select(own =>
-        new OutputRule(own.NetFamily, Priority, settings.OverlayPort == 0 ? Gre : Udp, (ushort)settings.OverlayPort, Table));
+        new OutputRule(own.NetFamily, Priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table));
 
     /// <returns>A sentence for each change.</returns>
     public static IEnumerable<string> Remove(RouteNetlink host)
@@ -41,7 +39,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     public void Write(WireGuardSetup setup, Dictionary<int, int> links, List<string> changes)
     {
         var present = host.ListOutputRules(Table);
-        OutputRule[] rules = setup.IsStrict || !setup.Keys.IsEmpty ? [.. Rules] : [];
+        OutputRule[] rules = setup.IsEmpty ? [] : [.. Rules];
         var (changed, added) = (0, new List<Route>());
         foreach (var family in rules.Concat(present).Select(rule => rule.Family).Distinct())
             changed += Fill(family, settings.Vteps.Where(own => own.NetFamily == family).SelectMany(own => RoutesFrom(own, setup, links)), added);

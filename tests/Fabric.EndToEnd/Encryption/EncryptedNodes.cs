@@ -7,6 +7,9 @@ namespace Fabric.EndToEnd;
 /// <summary>What the tests of encryption do to nodes, and ask of them.</summary>
 internal static class EncryptedNodes
 {
+    /// <summary>A node with an IPv6 address reserves 70 bytes for VXLAN, and 92 for WireGuard with its padding.</summary>
+    public const int DualStackMtu = 1338;
+
     /// <summary>An unused key is deleted after three minutes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(7);
 
@@ -48,6 +51,9 @@ internal static class EncryptedNodes
 
     public static void AwaitMtu(Pod pod, int bytes) => LabWait.Until(
         () => JsonNode.Parse(pod.Namespace.Ip("-json", "link", "show", "eth0"))![0]!["mtu"]!.GetValue<int>() == bytes, $"{pod.Address} has the MTU {bytes}", Timeout);
+
+    public static Task<ToolRun> ReportAsync(IReadOnlyList<EndToEndNode> nodes, DateTimeOffset since, DateTimeOffset until) => FabricTool.RunAsync(nodes[0],
+        ["encryption", "report", "--since", $"{since:O}", "--until", $"{until:O}", "-o", "json", .. nodes.SelectMany(n => new[] { "--journal", n.JournalPath })]);
 
     /// <summary>Takes from a node all that a reboot takes, and gives its next agent another boot id. The pods must be gone.</summary>
     public static void Reboot(EndToEndNode node)

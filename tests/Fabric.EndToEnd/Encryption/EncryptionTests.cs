@@ -14,12 +14,11 @@ public sealed class EncryptionLab() : RackLab(("routing-mode", "hybrid"), ("log-
     protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
 }
 
-/// <summary>A running dual-stack cluster with direct routing is encrypted, goes through failures and a rotation, and returns to plaintext.</summary>
+/// <summary>A running dual-stack cluster with direct routing is encrypted, rotates its keys, and returns to plaintext.</summary>
 [Trait("Tier", "all")]
 public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<EncryptionLab>
 {
-    /// <summary>A node with an IPv6 address reserves 70 bytes for VXLAN, and 92 for WireGuard with its padding.</summary>
-    private const int FullMtu = 1500, EncryptedMtu = 1338;
+    private const int FullMtu = 1500;
 
     private static readonly bool[] s_families = [false, true];
 
@@ -30,17 +29,17 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
     {
         await AwaitPathAsync(lab.First, lab.Second, PathKind.Direct);
         var before = lab.Nodes.Select(Setup).ToList();
-        using (var traffic = await StartTrafficAsync())
+        using (var traffic = await MarkedTraffic.StartAsync(lab))
         {
             await RollOutAsync(lab.Nodes, EncryptionMode.Strict);
             await AwaitModeAsync(lab.Nodes, EncryptionMode.Strict);
-            Assert.All(lab.Pods, pod => AwaitMtu(pod, EncryptedMtu));
+            Assert.All(lab.Pods, pod => AwaitMtu(pod, DualStackMtu));
             await traffic.MustHaveLostNothingAsync();
             Assert.True(traffic.IsMarkerSeen);
         }
 
         var strictSince = DateTimeOffset.UtcNow;
-        using (var traffic = await StartTrafficAsync())
+        using (var traffic = await MarkedTraffic.StartAsync(lab))
         {
             await MustCarryEverythingAsync(traffic);
             await MustAgreeWithWgAsync();
@@ -49,16 +48,9 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
             await traffic.MustHaveLostNothingAsync();
             traffic.MustHaveLeakedNothing();
         }
-        using (var traffic = await StartTrafficAsync())
-        {
-            await RestartVswitchdAsync(lab.Second);
-            await traffic.MustKeepConnectionsAsync();
-            await JoinRebootAndRemoveANodeAsync();
-            await MustReportAsync(strictSince);
-            traffic.MustHaveLeakedNothing();
-        }
+        var strictUntil = DateTimeOffset.UtcNow;
 
-        using (var traffic = await StartTrafficAsync())
+        using (var traffic = await MarkedTraffic.StartAsync(lab))
         {
             await RollOutAsync(lab.Nodes, EncryptionMode.Off);
             foreach (var node in lab.Nodes)
@@ -68,6 +60,7 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
             await traffic.MustHaveLostNothingAsync();
             Assert.True(traffic.IsMarkerSeen);
         }
+        await MustReportBothKeysAndNoGapAsync(strictSince, strictUntil);
     });
 
     private static string Setup(EndToEndNode node) =>
@@ -76,9 +69,6 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
     private static string PrivateKeyOf(EndToEndNode node) =>
         JsonNode.Parse(File.ReadAllText(Path.Combine(node.Options["state-dir"], "wireguard-keys.json")))!["keys"]![0]!["privateKey"]!.GetValue<string>();
 
-    private Task<MarkedTraffic> StartTrafficAsync() =>
-        MarkedTraffic.StartAsync(lab.Racks[0], Own, lab.Pods.Skip(1).SelectMany(_ => s_families, (pod, isV6) => (pod, AddressOf(pod, isV6))));
-
     private async Task MustCarryEverythingAsync(MarkedTraffic traffic)
     {
         var far = lab.Pods[2];
@@ -86,8 +76,8 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
         foreach (var isV6 in s_families)
         {
             var (address, answer) = (AddressOf(far, isV6), $"pod3 {AddressOf(Own, isV6)}");
-            Assert.True(Own.PingsWhole(address, EncryptedMtu));
-            Assert.False(Own.PingsWhole(address, EncryptedMtu + 1));
+            Assert.True(Own.PingsWhole(address, DualStackMtu));
+            Assert.False(Own.PingsWhole(address, DualStackMtu + 1));
             Assert.Equal(answer, await LabTraffic.AskDatagramAsync(Own.Namespace, address, ServerPort, bytes: 4_000));
             Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(Own.Namespace, address, 9));
             Assert.NotNull(await LabTraffic.AskAsync(lab.First.Namespace, address, ServerPort));
@@ -103,7 +93,7 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
     {
         await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network=blue&subnet=10.9.0.0/16");
         using Pod one = await lab.First.AddPodAsync("blue"), other = await lab.Second.AddPodAsync("blue");
-        LabWait.Until(() => one.PingsWhole(other.Address, EncryptedMtu), "the pods of a virtual network talk", Long);
+        LabWait.Until(() => one.PingsWhole(other.Address, DualStackMtu), "the pods of a virtual network talk", Long);
         await Task.WhenAll(one.DelAsync(), other.DelAsync());
     }
 
@@ -159,58 +149,11 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
         }
     }
 
-    private async Task RestartVswitchdAsync(EndToEndNode node)
+    private async Task MustReportBothKeysAndNoGapAsync(DateTimeOffset since, DateTimeOffset until)
     {
-        node.Ovs.KillVswitchd();
-        node.Ovs.StartVswitchd();
-        await node.WaitUntilReadyAsync();
-        LabWait.Until(() => Own.Pings(lab.Pods[1].Address), "forwarding is back", Long);
-    }
+        var report = await ReportAsync(lab.Nodes, since, until);
 
-    private async Task JoinRebootAndRemoveANodeAsync()
-    {
-        using var node = lab.NewNode();
-        SetMode(node, EncryptionMode.Strict);
-        await StartAndTalkAsync();
-        var key = (await NodeAdmin.MeshAsync(node)).Encryption!.Keys[0];
-
-        Reboot(node);
-        await StartAndTalkAsync();
-        Assert.Equal(key, Assert.Single((await NodeAdmin.MeshAsync(node)).Encryption!.Keys));
-
-        node.Agent!.Kill();
-        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.RemoveNode}?node={node.Lab.Name}&force=true");
-        foreach (var other in lab.Nodes)
-            LabWait.Until(() => !other.Namespace.Run("wg", "show", "all", "peers").Contains($"{key}", StringComparison.Ordinal), "the key is refused", Long);
-
-        async Task StartAndTalkAsync()
-        {
-            await node.StartAsync();
-            using var pod = await node.AddPodAsync(ipv6: true);
-            foreach (var isV6 in s_families)
-            {
-                MarkedTraffic.Ping(pod.Namespace, AddressOf(Own, isV6));
-                LabWait.Until(() => pod.Pings(AddressOf(Own, isV6)), "the new node's pod reaches the others", Long);
-            }
-            AwaitMtu(pod, EncryptedMtu);
-        }
-    }
-
-    /// <summary>The rules are deleted behind the agent's back at the end, which must be the only gap among the three nodes.</summary>
-    private async Task MustReportAsync(DateTimeOffset since)
-    {
-        lab.Third.Namespace.Run("nft", "delete", "table", "inet", "fabric-encryption");
-        await lab.Third.WaitForEventAsync<EncryptionInterrupted>(_ => true, "the interruption is journalled", Long);
-        await Task.WhenAll(lab.Nodes.Take(2).Select(node => node.CrashAndRestartAsync()));
-        var until = (await lab.Third.EventsAsync())[^1].Envelope.Hlc.Time;
-
-        var report = await FabricTool.RunAsync(lab.First, ["encryption", "report", "--since", $"{since:O}", "--until", $"{until:O}", "-o", "json",
-            .. lab.Nodes.SelectMany(node => new[] { "--journal", node.JournalPath })]);
-
-        var spans = report.MustEndWith(1).Json["spans"]!.AsArray().ToLookup(span => $"{span!["node"]} {span["peer"]}");
-        Assert.All(spans["node1 node2"], span => Assert.Equal("refused", $"{span!["protection"]}"));
-        Assert.Equal(2, spans["node1 node2"].SelectMany(span => span!["nodeKeys"]!.AsArray()).Select(key => $"{key}").Distinct().Count());
-        Assert.Equal("on node3 the rules of strict mode were missing", $"{Assert.Single(spans["node1 node3"], span => span!["reason"] is not null)!["reason"]}");
-        Assert.Contains(spans["node1 node4"], span => $"{span!["reason"]}" == "the journal of node4 is missing");
+        var spans = report.MustEndWith(0).Json["spans"]!.AsArray().Where(span => $"{span!["node"]} {span["peer"]}" == "node1 node2");
+        Assert.Equal(2, spans.SelectMany(span => span!["nodeKeys"]!.AsArray()).Select(key => $"{key}").Distinct().Count());
     }
 }

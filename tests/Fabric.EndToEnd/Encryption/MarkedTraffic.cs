@@ -19,6 +19,10 @@ internal sealed class MarkedTraffic : IDisposable
 
     public bool IsMarkerSeen => Capture.Contains(s_marker);
 
+    /// <summary>From the first node's pod to the others, in both families.</summary>
+    public static Task<MarkedTraffic> StartAsync(RackLab lab) =>
+        StartAsync(lab.Racks[0], lab.Pods[0], lab.Pods.Skip(1).SelectMany(pod => new[] { (pod, pod.Address), (pod, pod.AddressV6) }));
+
     /// <param name="targets">Each is a pod with one of its addresses.</param>
     public static async Task<MarkedTraffic> StartAsync(LabUnderlay underlay, Pod from, params IEnumerable<(Pod Pod, string Address)> targets)
     {
@@ -61,8 +65,10 @@ internal sealed class MarkedTraffic : IDisposable
     public void MustHaveLeakedNothing()
     {
         Assert.NotEqual(0, Capture.Count("udp portrange 61820-61823").Packets);
-        Assert.False(IsMarkerSeen, "the underlay has carried the marker");
-        Assert.Equal(0, Capture.Count("udp port 4789 or udp port 6081 or proto gre or net 10.244.0.0/16 or net fd00:244::/48").Packets);
+        var plaintext = Capture.List("udp port 4789 or udp port 6081 or proto gre or net 10.244.0.0/16 or net fd00:244::/48");
+        Assert.True(plaintext.Length == 0, $"the underlay has carried plaintext:\n{plaintext}");
+        if (IsMarkerSeen)
+            Assert.Fail($"the underlay has carried the marker in one of these:\n{Capture.List("not (tcp or arp or udp portrange 61820-61823)")}");
     }
 
     public void Dispose()

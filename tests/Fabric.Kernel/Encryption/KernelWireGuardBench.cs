@@ -88,6 +88,29 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
         return _ownSocket.Available > 0 && await _ownSocket.ReceiveAsync(new byte[100]) > 0 ? Delivery.Plaintext : Delivery.RefusedPlaintext;
     }
 
+    /// <summary>The peer sends a tunnel packet through WireGuard while the overlay's port is closed.</summary>
+    /// <returns>Whether an ICMP error with the packet's payload has crossed the wire.</returns>
+    public async Task<bool> IsRefusedPacketQuotedAsync(PeerSession session)
+    {
+        var (family, marker) = (_vtep.IsV6 ? "-6" : "-4", "PLAINTEXT-MARKER"u8.ToArray());
+        _ownSocket.Dispose();
+        _peer.Run("sh", "-ec", $"""
+            ip {family} route replace {_vtep} dev wg{session.Device} table 7
+            ip {family} rule list table 7 | grep -q . || ip {family} rule add ipproto udp dport {TunnelPort} table 7
+            """);
+        using var capture = await PacketCapture.StartAsync(_peer, Wire, bytes: 1600);
+        var before = RefusedDatagrams();
+
+        await _peerSocket.SendToAsync(marker, new IPEndPoint(_vtep.ToNet(), TunnelPort));
+
+        LabWait.Until(() => RefusedDatagrams() != before, "the kernel refuses the packet", Timeout);
+        LabCommand.Run("ping", "-c", "1", "-s", "999", $"{PeerVtep}");
+        LabWait.Until(() => capture.Count("greater 999").Packets == 2, "the capture has a later ping", Timeout);
+        return capture.Contains(marker);
+
+        static string RefusedDatagrams() => LabCommand.Run("sh", "-c", "nstat -asz UdpNoPorts Udp6NoPorts | awk '{ print $2 }'");
+    }
+
     public async ValueTask DisposeAsync()
     {
         await ApplyAsync([], isStrict: false);

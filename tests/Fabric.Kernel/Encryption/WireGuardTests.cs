@@ -75,6 +75,24 @@ public sealed class WireGuardTests : WireGuardContract
         Assert.True((await bench.Subject.ReadAsync(default)).IsStrict);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task No_ICMP_error_quotes_a_decrypted_packet(bool isV6, bool isStrict)
+    {
+        await using var bench = new KernelWireGuardBench(isV6);
+        var key = await bench.Subject.CreateKeyAsync(1, default);
+        var session = bench.SessionOf(key, sends: true);
+        await bench.ApplyAsync([key], isStrict, session);
+        await bench.AcceptAtPeerAsync(session);
+        await bench.AwaitHandshakeAsync(session);
+
+        Assert.False(await bench.IsRefusedPacketQuotedAsync(session));
+
+        LabCommand.Run("nft", "delete table inet fabric-encryption");
+        Assert.True(await bench.IsRefusedPacketQuotedAsync(session));
+    }
+
     [Fact]
     public async Task A_port_that_another_program_has_is_named()
     {
