@@ -29,6 +29,7 @@ nodes       iproute2                     ip
 nodes       ethtool                      ethtool
 nodes       iputils-ping                 ping
 nodes       kmod                         modprobe
+nodes       wireguard-tools              wg
 nodes       procps                       sysctl
 nodes       containernetworking-plugins  /usr/lib/cni/host-local
 etcd        etcd-server                  etcd
@@ -42,7 +43,6 @@ tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
 tests       tcpdump                      tcpdump
-tests       wireguard-tools              wg
 tests       nfdump                       nfcapd
 tests       fish                         fish
 tests       zsh                          zsh

@@ -22,6 +22,7 @@ public sealed class WireGuardOverIpv6Tests : WireGuardContract
 public sealed class WireGuardTests : WireGuardContract
 {
     [Fact]
+    [Trait("Tier", "all")]
     public async Task Among_1000_peers_a_changed_one_touches_no_other()
     {
         await using var bench = new KernelWireGuardBench(isV6: false);
