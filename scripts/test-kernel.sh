@@ -56,6 +56,7 @@ run_isolated() {
       filter+=$(printf '|FullyQualifiedName~%s' "${matrix[@]}")
     fi
     if [ "$tier" != quick ]; then export GUEST_SECONDS=7200; fi
+    if [ "$tier" = encryption ]; then export GUEST_SECONDS=10800; fi
   else
     ip address add "$api_address/32" dev lo
   fi
