@@ -23,8 +23,9 @@ fi
 # What tests share, a daemon for instance, ends when their process exits; by default that is killed 100 ms after the last test.
 export VSTEST_TESTHOST_SHUTDOWN_TIMEOUT=30000
 
-project=$name conditions=()
-if [ "${TEST_TIER:-all}" = quick ]; then conditions+=('Tier!=all'); fi
+# The longest tests on real kubelets take 11 minutes on a busy machine.
+project=$name conditions=() hang=20m
+if [ "${TEST_TIER:-all}" = quick ]; then conditions+=('Tier!=all') hang=8m; fi
 # Where this kernel lacks modules, test-kernel.sh runs these tests in its guest.
 if scripts/guest.sh --needed; then conditions+=('Tier!=kernel'); fi
 if [[ $name =~ ^(.*)\.([A-Z])-([A-Z])$ ]]; then
@@ -51,8 +52,9 @@ for variable in $(compgen -e); do
 done
 
 began=$(now_ms)
+# Given an assembly, dotnet test ignores --blame-hang-dump-type and writes a full dump.
 env -i "${environment[@]}" dotnet test "tests/$project/bin/Release/net10.0/$project.dll" "${filter[@]}" --logger "trx;LogFileName=$name.trx" --results-directory "$results" \
-  --blame-hang-timeout "${FABRIC_TEST_HANG:-8m}" --blame-hang-dump-type none
+  "--Blame:CollectHangDump;TestTimeout=${FABRIC_TEST_HANG:-$hang};HangDumpType=None"
 status=$?
 seconds $(($(now_ms) - began)) >"$results/$name.time"
 

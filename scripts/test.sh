@@ -7,7 +7,7 @@
 # As root every project runs inside namespaces of its own (mounts, network, processes), so that a test can disturb
 # neither the machine nor another project, and whatever it leaves behind is found, counted as a failure, and gone.
 #
-#   FABRIC_TEST_HANG=8m      a test that says nothing for so long is reported by name and stopped
+#   FABRIC_TEST_HANG=8m      a test that says nothing for so long is reported by name and stopped; 20m with --all
 #   FABRIC_TEST_ISOLATE=0    runs the tests on the machine itself, to look at what a failing one made
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
