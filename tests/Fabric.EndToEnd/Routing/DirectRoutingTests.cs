@@ -39,7 +39,9 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
         foreach (var (client, address, port) in ((LabNamespace, string, int)[])
             [(Own.Namespace, clusterIp, 80), (lab.First.Namespace, clusterIp, 80), (lab.Client, AddressOf(lab.First, isV6), 30_000 + number)])
         {
-            Assert.StartsWith(name, await LabTraffic.AskAsync(client, address, port), StringComparison.Ordinal);
+            // The host's routes and nftables rules may follow the bridge's flows.
+            await LabWait.UntilAsync(async () => (await LabTraffic.AskAsync(client, address, port))?.Split(' ')[0] == name,
+                $"{name} answers {client.Name}", Long);
             // The userspace datapath corrupts the MTU in the error that would teach the pod its path (docs/reference/datapaths.md).
             if (isV6 && endpoint == 2 && !lab.Underlay.Datapath.IsKernel)
                 continue;
