@@ -108,6 +108,7 @@ mkdir /layer/upper /layer/work
 mount -t overlay -o lowerdir=/host,upperdir=/layer/upper,workdir=/layer/work root /new
 mount -t proc proc /new/proc
 mount -t sysfs sys /new/sys
+mount -t cgroup2 cgroup2 /new/sys/fs/cgroup
 mount -t devtmpfs dev /new/dev
 mount -t tmpfs -o mode=755 run /new/run
 mkdir -p /new/run/tmp /new/dev/pts /new/dev/shm /new/usr/lib/modules

@@ -203,6 +203,8 @@ if { [ $# = 0 ] || selected "$kernel"; } && ! make --no-print-directory build; t
   parts=()
 elif [ "$TEST_TIER" = all ] && selected Fabric.EndToEnd; then
   build_deliverables
+elif [ "$TEST_TIER" = all ] && selected "$kernel"; then
+  make --no-print-directory image || fail_check 'the build of the images'
 fi
 run_lane "${parts[@]}" "${timed[@]}" &
 run_lane "${parts[@]}" "${timed[@]}" &

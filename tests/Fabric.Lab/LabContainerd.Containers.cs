@@ -78,16 +78,18 @@ public sealed partial class LabContainerd
         }, $"{container.Name} ends");
         if (last!.Status.ExitCode != 0)
             throw new LabException(container.Name, last.Status.ExitCode, LogOf(pod, container));
+        await RemoveContainerAsync(request.ContainerId);
     }
 
-    /// <summary>SIGTERM, and SIGKILL after the grace.</summary>
+    /// <summary>Sends SIGTERM, and SIGKILL after the grace period, and removes the container. Its log stays.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> StopContainerAsync(string id, TimeSpan grace)
     {
         await AskAsync("StopContainer", _runtime.StopContainerAsync(
             new StopContainerRequest { ContainerId = id, Timeout = (long)grace.TotalSeconds }, deadline: Deadline));
-        return (await AskAsync("ContainerStatus", _runtime.ContainerStatusAsync(
-            new ContainerStatusRequest { ContainerId = id }, deadline: Deadline))).Status.ExitCode;
+        var ended = await AskAsync("ContainerStatus", _runtime.ContainerStatusAsync(new ContainerStatusRequest { ContainerId = id }, deadline: Deadline));
+        await RemoveContainerAsync(id);
+        return ended.Status.ExitCode;
     }
 
     /// <summary>Runs a program in a container to its end, as <c>kubectl exec</c> does.</summary>
@@ -105,6 +107,10 @@ public sealed partial class LabContainerd
         var file = Path.Combine(LogFolder, LogOf(pod.Uid, container.Name));
         return File.Exists(file) ? File.ReadAllText(file) : "";
     }
+
+    /// <summary>The native snapshotter gives each container a copy of its image, and a guest keeps those in memory.</summary>
+    private async Task RemoveContainerAsync(string id) =>
+        await AskAsync("RemoveContainer", _runtime.RemoveContainerAsync(new RemoveContainerRequest { ContainerId = id }, deadline: Deadline));
 
     private void AwaitImage(string image) => LabWait.Until(() => _images.ImageStatus(
         new ImageStatusRequest { Image = new ImageSpec { Image = image } }, deadline: Deadline).Image is not null, $"containerd's CRI knows {image}");

@@ -55,6 +55,9 @@ internal static class EncryptedNodes
     public static Task<ToolRun> ReportAsync(IReadOnlyList<EndToEndNode> nodes, DateTimeOffset since, DateTimeOffset until) => FabricTool.RunAsync(nodes[0],
         ["encryption", "report", "--since", $"{since:O}", "--until", $"{until:O}", "-o", "json", .. nodes.SelectMany(n => new[] { "--journal", n.JournalPath })]);
 
+    public static void MustHaveNoRemains(EndToEndNode node) => Assert.DoesNotMatch("fabric-wg|fabric-encryption|6413|4205838340",
+        node.Namespace.Run("sh", "-ec", "ip link; nft list tables; for family in -4 -6; do ip $family rule; ip $family route show table all; done"));
+
     /// <summary>Takes from a node all that a reboot takes, and gives its next agent another boot id. The pods must be gone.</summary>
     public static void Reboot(EndToEndNode node)
     {

@@ -52,8 +52,7 @@ public sealed class EncryptedOverlayTests
 
         lab.Second.Agent!.Terminate();
         UninstallTests.Uninstall(lab.Second);
-        Assert.DoesNotMatch("fabric-wg|fabric-encryption|6413|4205838340",
-            lab.Second.Namespace.Run("sh", "-ec", "ip link; nft list tables; for family in -4 -6; do ip $family rule; ip $family route show table all; done"));
+        MustHaveNoRemains(lab.Second);
         Assert.False(Directory.Exists(lab.Second.Options["state-dir"]));
     });
 

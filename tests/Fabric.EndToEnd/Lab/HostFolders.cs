@@ -19,6 +19,8 @@ internal sealed class HostFolders(EndToEndNode node)
         null => Directory.CreateDirectory(Path.Combine(node.Ovs.Folder, volume)).FullName,
         "/var/run/openvswitch" => node.Ovs.RunFolder,
         "/run/fabric" => Path.GetDirectoryName(node.CniSocket)!,
+        // The lab's pods have their namespaces there.
+        "/run/netns" => path,
         // The kernel's own are the same wherever they are read from: those of the network namespace one is in.
         _ when path.StartsWith("/proc/", StringComparison.Ordinal) => path,
         _ when path.StartsWith("/var/lib/fabric/runtime/", StringComparison.Ordinal) => Root + path,
