@@ -49,13 +49,14 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
     private Command Report()
     {
         var report = new Command("report",
-            $"Reads all nodes' journals, and says which pairs of nodes refused plaintext, with which keys. Exit code {ExitCode.Wrong}: there are gaps.")
+            "Reads all nodes' journals, and says which pairs of nodes refused plaintext, with which keys. "
+            + $"Exit code {ExitCode.Wrong}: there are gaps, or no pairs.")
         {
             _since, _until, _history.Journals,
         };
         report.SetAction(ReportAsync);
         examples(report, ["fabric encryption report", "fabric encryption report --since 2026-05-01 --until 2026-05-04 -o json",
-            "fabric encryption report --journal node-a.db --journal node-b.db"]);
+            "fabric encryption report --until 1h --journal node-a.db --journal node-b.db"]);
         return report;
     }
 

@@ -29,8 +29,9 @@ internal static class EncryptionView
     public static void Write(EncryptionReport report, bool isVerbose, DateTimeOffset now, TextWriter output)
     {
         var pairs = report.Spans.GroupBy(span => (span.Node, span.Peer)).ToList();
-        output.Write($"From {Words.Time(report.From, now)} to {Words.Time(report.To, now)}, by the journals of {report.Nodes.Length} nodes:\n");
-        output.Write(pairs.Count == 0 ? "no node had a tunnel to another.\n"
+        var source = report.Nodes is [var only] ? $"the journal of {only}" : $"the journals of {report.Nodes.Length} nodes";
+        output.Write($"From {Words.Time(report.From, now)} to {Words.Time(report.To, now)}, by {source}:\n");
+        output.Write(pairs.Count == 0 ? "no node had a tunnel to another, so the period proves nothing.\n"
             : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.\n");
         var limit = isVerbose ? int.MaxValue : MaxRows;
         WriteRows("Plaintext refused", ["NODE", "PEER", "FROM", "TO", "NODE'S KEY", "PEER'S KEY"], limit, output,

@@ -11,6 +11,9 @@ public sealed class EncryptionEvidence
     private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeProtection? Protection)>> _byPeer = [];
     private readonly List<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> _doubts = [];
 
+    // The time that the journal covers.
+    private DateTimeOffset _begins, _ends = DateTimeOffset.MaxValue;
+
     private EncryptionEvidence(NodeName node) => Node = node;
 
     public NodeName Node { get; }
@@ -29,17 +32,30 @@ public sealed class EncryptionEvidence
         ArgumentNullException.ThrowIfNull(history);
         var last = await history.StateAsync(at: null, cancellationToken);
         var evidence = new EncryptionEvidence(last.State.Agent?.Node ?? throw new HistoryException($"the journal at {history.Path} names no node"));
-        var begins = await history.FirstStateTimeAsync(cancellationToken);
+        var begins = evidence._begins = await history.FirstStateTimeAsync(cancellationToken);
         var first = await history.StateAsync(new EventBound(null, from > begins ? from : begins), cancellationToken);
         var isReplaced = !(await history.FindAsync(new EventSearch(new EventCriterion.Named("journal-replaced"), Most: 1), cancellationToken)).IsEmpty;
         evidence.ForgottenUntil = isReplaced || history.Horizon.DroppedThrough > 0 ? begins : DateTimeOffset.MinValue;
         evidence._doubts.Add((DateTimeOffset.MinValue, begins, $"the journal of {evidence.Node} does not reach back that far", []));
         if (!isCurrent || last.StoppedAt is not null)
-            evidence._doubts.Add((last.State.Hlc.Time, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before", []));
+        {
+            evidence._ends = last.State.Hlc.Time;
+            evidence._doubts.Add((evidence._ends, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before", []));
+        }
         foreach (var gap in await history.GapsAsync(cancellationToken))
             evidence._doubts.Add((gap.From, gap.To, $"the journal of {evidence.Node} could not be written", []));
         evidence.Fold(first.State, await EventsAfterAsync(history, evidence.Node, first.Moment.Ordering, cancellationToken), to);
         return evidence;
+    }
+
+    /// <summary>From when this journal has ended and the others show that the node is no member; null if they don't show that.</summary>
+    /// <remarks>The journal of a removed node usually ends with all its tunnels open.</remarks>
+    internal DateTimeOffset? RemovedAt(IEnumerable<EncryptionEvidence> journals)
+    {
+        var others = journals.Where(other => other != this).ToList();
+        var lastTunnel = others.Select(other => other.EndOfTunnelTo(Node)).DefaultIfEmpty().Max();
+        var later = others.FindAll(other => other._ends > lastTunnel);
+        return later.Count == 0 ? null : new[] { _ends, lastTunnel, later.Min(other => other._begins) }.Max();
     }
 
     /// <summary>The times at which the protection of a peer may change.</summary>
@@ -55,6 +71,9 @@ public sealed class EncryptionEvidence
 
     private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> DoubtsOf(NodeName peer) =>
         _doubts.Where(doubt => doubt.Peers.IsEmpty || doubt.Peers.Contains(peer));
+
+    private DateTimeOffset EndOfTunnelTo(NodeName peer) =>
+        _byPeer.GetValueOrDefault(peer) is not [.., var last] ? DateTimeOffset.MinValue : last.Protection is null ? last.From : _ends;
 
     /// <summary>Reads to the journal's end, because a later event may report an interruption within the period.</summary>
     private static async Task<List<RecordedEvent>> EventsAfterAsync(NodeHistory history, NodeName node, long ordering, CancellationToken cancellationToken)

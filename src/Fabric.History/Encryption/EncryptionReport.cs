@@ -15,6 +15,7 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
     public static EncryptionReport Of(IReadOnlyCollection<EncryptionEvidence> journals, DateTimeOffset from, DateTimeOffset to)
     {
         var byNode = journals.ToDictionary(evidence => evidence.Node);
+        var removals = journals.ToDictionary(evidence => evidence.Node, evidence => evidence.RemovedAt(journals));
         var pairs =
             from evidence in journals
             from peer in evidence.Peers
@@ -22,11 +23,14 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
         return new EncryptionReport(from, to, [.. byNode.Keys.Order()],
             [.. pairs.Distinct().Order().SelectMany(pair => SpansOf(EndOf(pair.A, pair.B), EndOf(pair.B, pair.A), from, to))]);
 
-        End EndOf(NodeName node, NodeName peer) => new(node, peer, byNode.GetValueOrDefault(node));
+        End EndOf(NodeName node, NodeName peer) => new(node, peer, byNode.GetValueOrDefault(node), removals.GetValueOrDefault(node));
     }
 
     private static List<PairSpan> SpansOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
     {
+        to = new[] { to, a.RemovedAt ?? to, b.RemovedAt ?? to }.Min();
+        if (to <= from)
+            return [];
         DateTimeOffset[] times = [from, .. a.Changes.Concat(b.Changes).Where(time => time > from && time < to).Distinct().Order(), to];
         var spans = new List<PairSpan>();
         foreach (var span in times.Zip(times.Skip(1), (begin, end) => SpanOf(a, b, begin, end)).OfType<PairSpan>())
@@ -61,7 +65,7 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
     }
 
     /// <param name="Evidence">Null if the node's journal is missing.</param>
-    private sealed record End(NodeName Node, NodeName Peer, EncryptionEvidence? Evidence)
+    private sealed record End(NodeName Node, NodeName Peer, EncryptionEvidence? Evidence, DateTimeOffset? RemovedAt)
     {
         public IEnumerable<DateTimeOffset> Changes => Evidence?.ChangesWith(Peer) ?? [];
 

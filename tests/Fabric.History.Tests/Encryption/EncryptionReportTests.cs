@@ -78,6 +78,53 @@ public sealed class EncryptionReportTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_gap_after_the_journal_of_a_removed_node_ends_with_its_removal()
+    {
+        await _a.BeStrictFromTheStartAsync();
+        await _b.BeStrictFromTheStartAsync();
+        _b.IsCurrent = false;
+        await _a.CloseTunnelAsync(20, "b");
+
+        Assert.Equal(["10-12 Refused / ", "12-20 Unknown / the journal of b ends before"], await SpansAsync(_a, _b));
+    }
+
+    [Fact]
+    public async Task A_node_that_was_removed_before_the_period_has_no_gap()
+    {
+        _b.IsCurrent = false;
+        await _a.CloseTunnelAsync(20, "b");
+
+        Assert.Empty(await SpansAsync(since: 50, _a, _b));
+    }
+
+    [Fact]
+    public async Task Copies_that_all_end_with_open_tunnels_show_no_removal()
+    {
+        await _a.BeStrictFromTheStartAsync();
+        (_a.IsCurrent, _b.IsCurrent) = (false, false);
+
+        Assert.Equal(["50-100 Unknown / the journal of a ends before"], await SpansAsync(since: 50, _a, _b));
+    }
+
+    [Theory]
+    [InlineData(false, "12-20 Unknown / the journal of b ends before")]
+    [InlineData(true, "12-100 Unknown / the journal of b ends before")]
+    public async Task A_node_counts_as_removed_only_if_no_later_journal_has_a_tunnel_to_it(bool isThirdCurrent, string lastSpanOfBAndC)
+    {
+        var c = new TestNode("c", "b") { IsCurrent = isThirdCurrent };
+        await using var journal = c.Journal;
+        await c.JoinAsync();
+        await c.BeStrictFromTheStartAsync();
+        await _b.BeStrictFromTheStartAsync();
+        _b.IsCurrent = false;
+        await _a.OpenTunnelAsync(11, "c");
+        await _a.CloseTunnelAsync(20, "b");
+        await _a.CloseTunnelAsync(30, "c");
+
+        Assert.Equal(lastSpanOfBAndC, (await SpansAsync(_a, _b, c))[^1]);
+    }
+
+    [Fact]
     public async Task A_direct_path_is_plaintext_beside_a_session()
     {
         await _a.SetAsync(10, EncryptionMode.On, own: 1, peer: 2);
@@ -92,17 +139,19 @@ public sealed class EncryptionReportTests : IAsyncLifetime
 
     private static DateTimeOffset At(int second) => s_start.AddSeconds(second);
 
-    private static async Task<string[]> SpansAsync(params TestNode[] nodes)
+    private static Task<string[]> SpansAsync(params TestNode[] nodes) => SpansAsync(since: 0, nodes);
+
+    private static async Task<string[]> SpansAsync(int since, params TestNode[] nodes)
     {
         var evidence = new List<EncryptionEvidence>();
         foreach (var node in nodes)
         {
             await using var history = await NodeHistory.OpenAsync(node.Journal.Path, default);
-            evidence.Add(await EncryptionEvidence.ReadAsync(history, At(0), At(100), node.IsCurrent, default));
+            evidence.Add(await EncryptionEvidence.ReadAsync(history, At(since), At(100), node.IsCurrent, default));
         }
         return
         [
-            .. EncryptionReport.Of(evidence, At(0), At(100)).Spans.Select(span =>
+            .. EncryptionReport.Of(evidence, At(since), At(100)).Spans.Select(span =>
                 $"{(span.From - s_start).TotalSeconds}-{(span.To - s_start).TotalSeconds} {span.Protection} {Numbers(span.NodeKeys)}/{Numbers(span.PeerKeys)} {span.Reason}"),
         ];
 
@@ -122,8 +171,14 @@ public sealed class EncryptionReportTests : IAsyncLifetime
         public async Task JoinAsync()
         {
             await Journal.HappenAsync(NodeLife.Id(_name), At(5), new NodeEvent.AgentStarted(_name, "uid", 1, "1.0.0", "boot", NewBoot: false));
-            await Journal.HappenAsync(Tunnel.Id(_peer), At(10), new TunnelEvent.TunnelOpened(_peer, "uid", [IpAddress.Parse("192.0.2.1")], [PeerCidr]));
+            await OpenTunnelAsync(10, _peer.Value);
         }
+
+        public async Task OpenTunnelAsync(int second, string peer) => await Journal.HappenAsync(Tunnel.Id(new NodeName(peer)), At(second),
+            new TunnelEvent.TunnelOpened(new NodeName(peer), "uid", [IpAddress.Parse("192.0.2.1")], [PeerCidr]));
+
+        public async Task CloseTunnelAsync(int second, string peer) =>
+            await Journal.HappenAsync(Tunnel.Id(new NodeName(peer)), At(second), new TunnelEvent.TunnelClosed(new NodeName(peer), "removed"));
 
         public Task BeStrictFromTheStartAsync() => RecordAsync(12, new EncryptionChanged(EncryptionMode.Strict, [], [], []) { StrictSince = At(4) });
 
