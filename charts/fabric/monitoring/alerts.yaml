@@ -133,6 +133,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no WireGuard handshake with {{ $value }} nodes."
           runbook_url: docs/guides/encryption.md#troubleshooting
+      - alert: FabricWireGuardBlockedByFirewall
+        expr: fabric_encryption_blocked_by_firewall == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The firewall of {{ $labels.instance }} drops pod traffic on a WireGuard device. fabric status there names the remedy."
+          runbook_url: docs/guides/encryption.md#troubleshooting
       - alert: FabricPlaintextRefused
         expr: increase(fabric_encryption_refused_packets_total[10m]) > 0
         labels: {severity: warning}

@@ -27,6 +27,9 @@ public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress
 
     /// <summary>The IP protocol number of tunnel packets.</summary>
     public byte OverlayProtocol => OverlayPort == 0 ? Gre : Udp;
+
+    /// <summary>The nftables expression that matches tunnel packets.</summary>
+    internal string TunnelMatch => OverlayPort == 0 ? "meta l4proto gre" : $"udp dport {OverlayPort}";
 }
 
 /// <summary>A key with its private half. It is a class so that no <c>ToString</c> or serializer prints that.</summary>
@@ -71,4 +74,6 @@ public sealed record WireGuardStatus(
 
     /// <summary>The plaintext packets that strict mode has dropped since its rules were written.</summary>
     public (long Received, long Sent) Refused { get; init; }
+
+    public ImmutableArray<FirewallCount> Firewall { get; init; } = [];
 }

@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Encryption;
 /// <inheritdoc cref="IWireGuard"/>
 public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, TimeProvider time) : IWireGuard, IDisposable
 {
-    private readonly PlaintextFilter _filter = new(settings);
+    private readonly EncryptionTable _table = new(settings);
 
     public Task<OwnKey> CreateKeyAsync(int generation, CancellationToken cancellationToken) => KernelCall.RunAsync("create a WireGuard key", () =>
     {
@@ -27,14 +27,19 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var (keys, sessions, links) = devices.Read();
         var (routed, dropsOthers) = new WireGuardRoutes(host, settings).Read(links);
-        var refused = dropsOthers ? _filter.Read() : null;
-        return new WireGuardStatus(keys, sessions, routed, refused is not null) { Refused = refused ?? default };
+        var listing = dropsOthers || links.Count > 0 ? _table.Read() : "";
+        var refused = dropsOthers ? PlaintextFilter.Parse(listing) : null;
+        return new WireGuardStatus(keys, sessions, routed, refused is not null)
+        {
+            Refused = refused ?? default,
+            Firewall = FirewallCounters.Parse(settings, listing),
+        };
     }, cancellationToken);
 
     public Task<ImmutableArray<string>> ApplyAsync(WireGuardSetup setup, CancellationToken cancellationToken) =>
         KernelCall.RunAsync("configure WireGuard", () => Apply(setup), cancellationToken);
 
-    public void Dispose() => _filter.Dispose();
+    public void Dispose() => _table.Dispose();
 
     /// <summary>Adds the new before it moves the routes, and removes the old afterwards, so that no packet is lost.</summary>
     private ImmutableArray<string> Apply(WireGuardSetup setup)
@@ -42,8 +47,8 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var host = RouteNetlink.Open();
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var changes = new List<string>();
-        if (setup.IsEmpty ? _filter.Delete() : _filter.Write(setup))
-            changes.Add($"nft table {PlaintextFilter.Table} {(setup.IsEmpty ? "removed" : "replaced")}");
+        if (setup.IsEmpty ? _table.Delete() : _table.Write(setup))
+            changes.Add($"nft table {EncryptionTable.Name} {(setup.IsEmpty ? "removed" : "replaced")}");
         var (links, failure) = (new Dictionary<int, int>(), (ExceptionDispatchInfo?)null);
         var sessions = setup.Sessions.ToLookup(session => session.Device);
         foreach (var (key, device) in setup.Keys.SelectMany(key => WireGuardLayout.DevicesOf(key.Key.Generation), (key, device) => (key, device)))

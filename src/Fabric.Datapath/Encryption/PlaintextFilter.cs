@@ -1,46 +1,22 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Datapath.Encryption;
 
-/// <summary>The nftables table that keeps pods' plaintext off the underlay.</summary>
-/// <remarks>In strict mode it also drops and counts tunnel packets outside WireGuard, and pod packets outside a tunnel.</remarks>
-internal sealed partial class PlaintextFilter(WireGuardSettings settings) : IDisposable
+/// <summary>The nftables chains that keep pods' plaintext off the underlay.</summary>
+/// <remarks>In strict mode they also drop and count tunnel packets outside WireGuard, and pod packets outside a tunnel.</remarks>
+internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {
-    public const string Table = "inet fabric-encryption";
-
     private const int ChainsOfStrictMode = 5;
-
-    private OwnedTable? _table;
-    private bool _isDeleted;
-
-    /// <returns>False if the table was like this already.</returns>
-    public bool Write(WireGuardSetup setup)
-    {
-        _isDeleted = false;
-        return (_table ??= new OwnedTable(Table)).Write(Render(setup));
-    }
-
-    /// <returns>False if there was no table.</returns>
-    public bool Delete()
-    {
-        if (_isDeleted)
-            return false;
-        var existed = (_table ??= new OwnedTable(Table)).Delete();
-        Dispose();
-        (_table, _isDeleted) = (null, true);
-        return existed;
-    }
 
     /// <summary>The dropped packets; null if the rules of strict mode are missing or disabled.</summary>
     /// <remarks>It does not compare with what this agent wrote, because the table may be that of the agent before.</remarks>
-    public (long Received, long Sent)? Read()
+    /// <param name="listing">The table as nft prints it.</param>
+    public static (long Received, long Sent)? Parse(string listing)
     {
-        var listing = (_table ??= new OwnedTable(Table)).Read();
         var chains = Chain().Matches(listing);
         return chains.Count == ChainsOfStrictMode && chains.All(chain => chain.Groups["rules"].Success)
             && !listing.Contains("dormant", StringComparison.Ordinal)
@@ -50,20 +26,13 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings) : IDis
             .Sum(counter => long.Parse(counter.Groups["packets"].ValueSpan, CultureInfo.InvariantCulture));
     }
 
-    public void Dispose() => _table?.Dispose();
+    public string Render(WireGuardSetup setup) => $"""
+        {RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}
+        {(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}
+        """;
 
     private static string RenderChain(string name, string hook, string priority, IEnumerable<string> matches) =>
         $"chain {name} {{ type filter hook {hook} priority {priority}; {string.Concat(matches.Select(match => $"{match} drop; "))}}}";
-
-    private string Render(WireGuardSetup setup) => $$"""
-        table {{Table}}
-        delete table {{Table}}
-        table {{Table}} {
-        {{RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}}
-        {{(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}}
-        }
-
-        """;
 
     /// <summary>
     /// An ICMP error quotes the decrypted packet, and leaves past WireGuard. The kernel sends one whenever the overlay's port is closed, as during a restart of
@@ -79,7 +48,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings) : IDis
 
     private string RenderStrictMode(ImmutableArray<Cidr> clusterCidrs)
     {
-        var tunnel = settings.OverlayPort == 0 ? "meta l4proto gre" : $"udp dport {settings.OverlayPort}";
+        var tunnel = settings.TunnelMatch;
         var (inside, local) = ($"\"{WireGuardLayout.DevicePrefix}*\"", $"{{ \"lo\", \"{GatewayShape.Device}\" }}");
         (string Ip, string Pods)[] families =
             [.. clusterCidrs.GroupBy(cidr => cidr.IsV6).Select(same => (same.Key ? "ip6" : "ip", $"{{ {string.Join(", ", same)} }}"))];
@@ -94,7 +63,8 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings) : IDis
     }
 
     /// <summary>The group <c>rules</c> matches only if the chain has rules, and all of them drop.</summary>
-    [GeneratedRegex(@"^\tchain \S+ \{\n.* hook .*\n(?<rules>(.* drop\n)+\t\})?", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(@"^\tchain (?!" + FirewallCounters.ChainPrefix + @")\S+ \{\n.* hook .*\n(?<rules>(.* drop\n)+\t\})?",
+        RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
     private static partial Regex Chain();
 
     [GeneratedRegex(@"counter (?<name>\w+) \{\s+packets (?<packets>\d+)")]

@@ -16,7 +16,8 @@ namespace Fabric.Node.Encryption;
 /// <summary>Keeps the kernel's WireGuard as the options, the cluster's keys and the handshakes ask for.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
-    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, ModeSelector modes, EncryptionJournal journal, TimeProvider time, AgentLog log) : IAgentPart
+    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal, TimeProvider time,
+    AgentLog log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyTime = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
@@ -141,6 +142,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
                 Refused.Sent + Growth(before.Refused.Sent, Status.Refused.Sent));
         }
         sessions.Observe(Status);
+        firewall.Observe(Status.Firewall);
 
         static long Growth(long from, long to) => to >= from ? to - from : to;
     }

@@ -16,7 +16,7 @@ internal static class EncryptionFeature
     public static IServiceCollection AddEncryption(this IServiceCollection services) => services
         .AddClusterStream(ClusterKeys.Stream)
         .AddSingletonController((_, term) => new ClusterKeysController(term))
-        .AddSingleton<SessionWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
+        .AddSingleton<SessionWatch>().AddSingleton<FirewallWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
         .AddPart<EncryptionController>().AddPart<KeyPublisher>().AddPart<EncryptionMtuReconciler>()
         .AddSingleton<EncryptionStatus>().AddFacts<EncryptionStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<EncryptionStatus>());

@@ -8,7 +8,7 @@ namespace Fabric.Node.Encryption;
 
 /// <summary>Encryption in <c>fabric status</c> and <c>fabric mesh</c>, in the node's NodeNetwork, and in the metrics.</summary>
 internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, SessionWatch sessions,
-    ModeSelector modes, EncryptionJournal journal) : IFactSource, IMetricSource
+    FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal) : IFactSource, IMetricSource
 {
     private const string Condition = "Encrypted";
 
@@ -31,14 +31,15 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         (string Reason, string? Message)[] all =
         [
             ("NotSetUp", (controller.Fault ?? publisher.Fault) is { } fault ? $"encryption: {fault}" : null),
+            ("BlockedByFirewall", firewall.Fault),
             ("NoHandshake", Explain(silent)),
             ("PeerWithoutKey", options.Encryption.IsOn && !state.Keys.IsEmpty ? ExplainKeyless(state, facts.State) : null),
             ("ModeChanging", modes.Delay),
             ("OldKeyInUse", ExplainOldKey()),
         ];
         var faults = Array.FindAll(all, f => f.Message is not null);
-        _figures = new Figures(
-            state.Mode, peers, silent.Length, controller.Refused, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions, faults.Length == 0);
+        _figures = new Figures(state.Mode, peers, silent.Length, controller.Refused, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions,
+            IsBlocked: firewall.Fault is not null, IsHealthy: faults.Length == 0);
         facts = facts.WithConditions(faults.Select(f => f.Message))
             with { PeerDetails = facts.PeerDetails.Add(WithStatistics(facts.State.Encryption, status)) };
         return !options.Encryption.IsOn ? facts : facts.WithObjectCondition(faults is [var (reason, _), ..]
@@ -59,6 +60,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         metrics.Set("fabric_encryption_peers", "Peers by what happens to pods' packets to them: encrypted, plaintext or dropped.", "protection",
             Enum.GetValues<PeerProtection>().Select(protection => (Names.Of(protection), (double)figures.Peers[protection].Count())));
         metrics.Set("fabric_encryption_peers_without_handshake", "Peers with which WireGuard's handshakes fail.", figures.Silent);
+        metrics.Set("fabric_encryption_blocked_by_firewall", "1 if the host's firewall drops the tunnel packets of a WireGuard device.", figures.IsBlocked);
         metrics.Set("fabric_encryption_key_age_seconds", "The age of this node's oldest WireGuard key.", (facts.At - figures.KeyCreated)?.TotalSeconds ?? 0);
         metrics.Counter("fabric_encryption_interruptions_total", "Times that the routes or rules of encryption were found missing.")
             .IncTo(figures.Interruptions);
@@ -87,5 +89,5 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         ? $"the WireGuard key {keys.Keys[0].Key} can't be deleted while it is in use with {users}: check the agent there" : null;
 
     private sealed record Figures(EncryptionMode Mode, ILookup<PeerProtection, NodeName> Peers, int Silent, (long Received, long Sent) Refused,
-        DateTimeOffset? KeyCreated, int Interruptions, bool IsHealthy);
+        DateTimeOffset? KeyCreated, int Interruptions, bool IsBlocked, bool IsHealthy);
 }

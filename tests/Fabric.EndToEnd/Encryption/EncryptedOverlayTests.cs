@@ -24,6 +24,14 @@ public sealed class EncryptedOverlayTests
 
         lab.Second.Namespace.Run("bash", "-c", $"ip rule delete priority 6413; nft delete table inet fabric-encryption; echo >/dev/udp/{lab.First.Lab.Address}/4789");
         MustFire("FabricEncryptionInterrupted", "FabricPlaintextRefused");
+        using (Pod one = await lab.First.AddPodAsync(), other = await lab.Second.AddPodAsync())
+        using (RunningPing.Start(one.Namespace, other.Address, "0.2"))
+        {
+            AddFirewall(lab.Second, "input", "iifname != eth0 udp dport 4789 reject");
+            MustFire("FabricWireGuardBlockedByFirewall");
+            RemoveFirewall(lab.Second);
+            LabWait.Until(() => prometheus.Query("fabric_encryption_healthy == 1").Count == 2, "the fault ends", EncryptedNodes.Timeout);
+        }
         BlockWireGuard(lab.Second);
         await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.RotateKeys}?node={lab.First.Lab.Name}");
         MustFire("FabricWireGuardHandshakesFail", "FabricEncryptionIncomplete");
@@ -69,8 +77,12 @@ public sealed class EncryptedOverlayTests
         }
     }
 
-    private static void BlockWireGuard(EndToEndNode node) =>
-        node.Namespace.Run("nft", "table inet fab-t { chain wall { type filter hook prerouting priority 0; udp dport 61820-61823 drop; }; }");
+    private static void BlockWireGuard(EndToEndNode node) => AddFirewall(node, "prerouting", "udp dport 61820-61823 drop");
+
+    private static void AddFirewall(EndToEndNode node, string hook, string rule) =>
+        node.Namespace.Run("nft", $"table inet fab-t {{ chain wall {{ type filter hook {hook} priority 0; {rule}; }}; }}");
+
+    private static void RemoveFirewall(EndToEndNode node) => node.Namespace.Run("nft", "delete table inet fab-t");
 
     private static async Task SwitchOnAsync(TwoNicLab lab, int mtu)
     {
@@ -81,7 +93,7 @@ public sealed class EncryptedOverlayTests
 
         await RollOutAsync(lab.Nodes, EncryptionMode.On);
         await AwaitConditionAsync(lab.First, $"handshakes with node {lab.Second.Lab.Name} fail");
-        lab.Second.Namespace.Run("nft", "delete table inet fab-t");
+        RemoveFirewall(lab.Second);
         await AwaitModeAsync(lab.Nodes, EncryptionMode.On);
 
         using var encrypted = await MarkedTraffic.StartAsync(lab.Underlay, one, (other, other.Address));
@@ -93,6 +105,11 @@ public sealed class EncryptedOverlayTests
         encrypted.MustHaveLeakedNothing();
         Assert.Equal(0, encrypted.Capture.Count("ip[6:2] & 0x3fff != 0 or ip6[6] == 44").Packets);
         Assert.True(running.IsMarkerSeen);
+
+        // The reverse path filter of firewalld, which is on by default for IPv6.
+        AddFirewall(lab.Second, "prerouting", "fib saddr . mark . iif oif missing drop");
+        await AwaitConditionAsync(lab.Second, "exempt fabric-wg* from its reverse path filter");
+        Assert.False(one.Pings(other.Address));
     }
 
     /// <summary>The default route leads through a NIC that reaches no other node.</summary>

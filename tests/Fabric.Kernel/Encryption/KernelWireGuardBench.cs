@@ -88,20 +88,38 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
         return _ownSocket.Available > 0 && await _ownSocket.ReceiveAsync(new byte[100]) > 0 ? Delivery.Plaintext : Delivery.RefusedPlaintext;
     }
 
-    /// <summary>The peer sends a tunnel packet through WireGuard while the overlay's port is closed.</summary>
-    /// <returns>Whether an ICMP error with the packet's payload has crossed the wire.</returns>
-    public async Task<bool> IsRefusedPacketQuotedAsync(PeerSession session)
+    /// <summary>Creates a key, and a session with the peer that has had its handshake.</summary>
+    public async Task<PeerSession> ConnectAsync(bool isStrict)
     {
-        var (family, marker) = (_vtep.IsV6 ? "-6" : "-4", "PLAINTEXT-MARKER"u8.ToArray());
-        _ownSocket.Dispose();
+        var key = await Subject.CreateKeyAsync(1, default);
+        var session = SessionOf(key, sends: true);
+        await ApplyAsync([key], isStrict, session);
+        await AcceptAtPeerAsync(session);
+        await AwaitHandshakeAsync(session);
+        return session;
+    }
+
+    /// <summary>The peer sends a tunnel packet through WireGuard.</summary>
+    public async Task SendFromPeerAsync(PeerSession session, byte[] payload)
+    {
+        var family = _vtep.IsV6 ? "-6" : "-4";
         _peer.Run("sh", "-ec", $"""
             ip {family} route replace {_vtep} dev wg{session.Device} table 7
             ip {family} rule list table 7 | grep -q . || ip {family} rule add ipproto udp dport {TunnelPort} table 7
             """);
+        await _peerSocket.SendToAsync(payload, new IPEndPoint(_vtep.ToNet(), TunnelPort));
+    }
+
+    /// <summary>The peer sends a tunnel packet through WireGuard while the overlay's port is closed.</summary>
+    /// <returns>Whether an ICMP error with the packet's payload has crossed the wire.</returns>
+    public async Task<bool> IsRefusedPacketQuotedAsync(PeerSession session)
+    {
+        var marker = "PLAINTEXT-MARKER"u8.ToArray();
+        _ownSocket.Dispose();
         using var capture = await PacketCapture.StartAsync(_peer, Wire, bytes: 1600);
         var before = RefusedDatagrams();
 
-        await _peerSocket.SendToAsync(marker, new IPEndPoint(_vtep.ToNet(), TunnelPort));
+        await SendFromPeerAsync(session, marker);
 
         LabWait.Until(() => RefusedDatagrams() != before, "the kernel refuses the packet", Timeout);
         LabCommand.Run("ping", "-c", "1", "-s", "999", $"{PeerVtep}");

@@ -82,11 +82,7 @@ public sealed class WireGuardTests : WireGuardContract
     public async Task No_ICMP_error_quotes_a_decrypted_packet(bool isV6, bool isStrict)
     {
         await using var bench = new KernelWireGuardBench(isV6);
-        var key = await bench.Subject.CreateKeyAsync(1, default);
-        var session = bench.SessionOf(key, sends: true);
-        await bench.ApplyAsync([key], isStrict, session);
-        await bench.AcceptAtPeerAsync(session);
-        await bench.AwaitHandshakeAsync(session);
+        var session = await bench.ConnectAsync(isStrict);
 
         Assert.False(await bench.IsRefusedPacketQuotedAsync(session));
 

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Encryption;
+
+namespace Fabric.Node.Encryption;
+
+/// <summary>Notices when the host's firewall drops all tunnel packets of a WireGuard device.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class FirewallWatch(TimeProvider time)
+{
+    /// <summary>At one reading a packet may be between the two counters. It has passed by the next.</summary>
+    private const int MinReadings = 2;
+
+    /// <summary>Without packets nothing shows that the firewall was fixed. Longer than TCP waits between retransmissions.</summary>
+    private static readonly TimeSpan DropLifetime = TimeSpan.FromMinutes(3);
+
+    private Observation[] _observations = [];
+
+    /// <summary>What is dropped, and the remedy; null if nothing is.</summary>
+    public string? Fault => Array.Find(_observations, o => o.ReadingsWithDrops >= MinReadings) is { } found ? Explain(found.Count.Path) : null;
+
+    public void Observe(ImmutableArray<FirewallCount> counts)
+    {
+        var previous = _observations.ToDictionary(o => o.Count.Path);
+        _observations = [.. counts.Select(count => Next(previous.GetValueOrDefault(count.Path), count))];
+    }
+
+    private static string Explain(FirewallPath path) => path switch
+    {
+        { Stage: FirewallStage.Prerouting } =>
+            $"the host's firewall drops the decrypted {(path.IsV6 ? "IPv6" : "IPv4")} packets from {path.Device} before routing: "
+            + $"exempt {WireGuardLayout.DevicePrefix}* from its reverse path filter{(path.IsV6 ? " (firewalld: IPv6_rpfilter=no)" : "")}",
+        { Stage: FirewallStage.Input } =>
+            $"the host's firewall drops the decrypted packets from {path.Device}: accept input from the interfaces {WireGuardLayout.DevicePrefix}*",
+        _ => $"the host's firewall drops the tunnel packets to {path.Device}: accept output to the interfaces {WireGuardLayout.DevicePrefix}*",
+    };
+
+    private Observation Next(Observation? previous, FirewallCount count)
+    {
+        if (previous is null || count.Passed != previous.Count.Passed)
+            return new Observation(count);
+        if (count.Entered > previous.Count.Entered)
+            return new Observation(count, previous.ReadingsWithDrops + 1, time.GetTimestamp());
+        return time.GetElapsedTime(previous.LastDrop) < DropLifetime ? previous with { Count = count } : new Observation(count);
+    }
+
+    /// <param name="ReadingsWithDrops">Since a packet last passed.</param>
+    private sealed record Observation(FirewallCount Count, int ReadingsWithDrops = 0, long LastDrop = 0);
+}
