@@ -29,7 +29,7 @@ internal static class FetchedJournals
     {
         s_folder ??= Directory.CreateTempSubdirectory("fabric-journals-");
         var folder = s_folder.FullName;
-        var files = await Task.WhenAll(nodes.Select(FetchOneAsync));
+        var files = await NodeQuestion.ForEachAsync(nodes, FetchOneAsync, cancellationToken);
         return files.OfType<string>().ToArray() is { Length: > 0 } there
             ? there
             : throw new CommandException(ExitCode.Unreachable, $"no agent sent its journal: {string.Join(", ", nodes)}");

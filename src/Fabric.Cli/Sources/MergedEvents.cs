@@ -10,6 +10,16 @@ internal static class MergedEvents
     public static async IAsyncEnumerable<EventEntry> MergeAsync(IReadOnlyList<IAsyncEnumerable<EventEntry>> journals, int limit,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        // Each journal that is being read may hold a connection to the agent.
+        var newest = new Queue<EventEntry>();
+        foreach (var batch in journals.Chunk(NodeQuestion.MaxParallelRequests))
+            newest = await NewestAsync([newest.ToAsyncEnumerable(), .. batch], limit, cancellationToken);
+        foreach (var entry in newest)
+            yield return entry;
+    }
+
+    private static async Task<Queue<EventEntry>> NewestAsync(IAsyncEnumerable<EventEntry>[] journals, int limit, CancellationToken cancellationToken)
+    {
         var newest = new Queue<EventEntry>();
         var heads = new PriorityQueue<IAsyncEnumerator<EventEntry>, (Hlc, NodeName, long)>();
         try
@@ -30,8 +40,7 @@ internal static class MergedEvents
             foreach (var (left, _) in heads.UnorderedItems)
                 await left.DisposeAsync();
         }
-        foreach (var entry in newest)
-            yield return entry;
+        return newest;
     }
 
     private static async Task NextAsync(

@@ -8,8 +8,8 @@ namespace Fabric.Cli;
 /// <summary>Asks this node's agent, another node's, or all of them, and shows each answer.</summary>
 internal static class NodeQuestion
 {
-    /// <summary>Questions that are on their way at the same time.</summary>
-    private const int Parallel = 16;
+    /// <summary>Each request takes one of the admin socket's 64 connections, and the agent closes further ones.</summary>
+    public const int MaxParallelRequests = 16;
 
     /// <param name="write">Shows an answer to people.</param>
     /// <param name="remark">The prefix of lines that are not part of an answer.</param>
@@ -82,12 +82,10 @@ internal static class NodeQuestion
     public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] AskEach<T>(
         AgentClient agent, IEnumerable<NodeName> nodes, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
     {
-        var places = new SemaphoreSlim(Parallel);
-        return [.. nodes.Select(node => (node, AskOneAsync(node)))];
+        return StartEach(nodes, AskOneAsync, cancellationToken);
 
         async Task<(byte[]? Body, T? Answer, string? Fault)> AskOneAsync(NodeName node)
         {
-            await places.WaitAsync(cancellationToken);
             try
             {
                 var (body, answer) = await agent.GetAsync(AgentClient.On(node, path), json, cancellationToken);
@@ -97,9 +95,29 @@ internal static class NodeQuestion
             {
                 return (null, default, e.Message);
             }
+        }
+    }
+
+    /// <summary>Runs a request for each node, <see cref="MaxParallelRequests"/> at a time. The results are in the order of the nodes.</summary>
+    public static Task<T[]> ForEachAsync<T>(IEnumerable<NodeName> nodes, Func<NodeName, Task<T>> request, CancellationToken cancellationToken) =>
+        Task.WhenAll(StartEach(nodes, request, cancellationToken).Select(started => started.Answer));
+
+    private static (NodeName Node, Task<T> Answer)[] StartEach<T>(
+        IEnumerable<NodeName> nodes, Func<NodeName, Task<T>> request, CancellationToken cancellationToken)
+    {
+        var slots = new SemaphoreSlim(MaxParallelRequests);
+        return [.. nodes.Select(node => (node, RunAsync(node)))];
+
+        async Task<T> RunAsync(NodeName node)
+        {
+            await slots.WaitAsync(cancellationToken);
+            try
+            {
+                return await request(node);
+            }
             finally
             {
-                places.Release();
+                slots.Release();
             }
         }
     }

@@ -88,7 +88,8 @@ internal sealed record Subject(string Name, EventQuery? Events)
     {
         if (Events is null)
             return null;
-        var newest = await Task.WhenAll(others.Append(self).Select(async node => (Node: node, Event: await NewestAsync(agent, node, cancellationToken))));
+        var newest = await NodeQuestion.ForEachAsync(others.Append(self),
+            async node => (Node: node, Event: await NewestAsync(agent, node, cancellationToken)), cancellationToken);
         return newest.Where(n => n.Event is not null).OrderByDescending(n => n.Event!.Hlc).Select(n => (NodeName?)n.Node).FirstOrDefault();
     }
 

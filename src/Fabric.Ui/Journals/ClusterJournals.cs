@@ -8,9 +8,6 @@ namespace Fabric.Ui.Journals;
 /// <summary>The journals of a cluster: this node's from its file, the others' through its agent.</summary>
 internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
 {
-    /// <summary>Journals that are on their way at the same time.</summary>
-    private const int Parallel = 16;
-
     private readonly AgentClient _agent = new(request.AdminSocket);
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-ui-"));
     private NodeName[] _nodes = [];
@@ -28,11 +25,9 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         // Without remoting, an agent can't ask the others.
         _nodes = status.Remoting is null ? [status.Node] : await NodeQuestion.NodesAsync(_agent, cancellationToken);
         var missing = ImmutableSortedDictionary.CreateBuilder<NodeName, string>();
-        using var places = new SemaphoreSlim(Parallel);
-        var journals = await Task.WhenAll(_nodes.Select(async node =>
+        var journals = await NodeQuestion.ForEachAsync(_nodes, async node =>
         {
             var old = known.FirstOrDefault(j => j.Node == node);
-            await places.WaitAsync(cancellationToken);
             try
             {
                 return (node == status.Node ? await OpenOwnAsync(status, old, cancellationToken) : null) ?? await FetchAsync(node, old, cancellationToken);
@@ -44,20 +39,14 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
                 // What is known of it stays.
                 return old;
             }
-            finally
-            {
-                places.Release();
-            }
-        }));
+        }, cancellationToken);
         return new JournalsNow([.. journals.OfType<NodeJournal>().OrderBy(j => j.Node)], missing.ToImmutable());
     }
 
     public async Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken)
     {
-        using var places = new SemaphoreSlim(Parallel);
-        var answers = await Task.WhenAll(_nodes.Select(async node =>
+        var answers = await NodeQuestion.ForEachAsync(_nodes, async node =>
         {
-            await places.WaitAsync(cancellationToken);
             try
             {
                 return (await _agent.GetAsync(On(node, AdminPaths.Connections), AdminJson.Default.ConnectionsAnswer, cancellationToken)).Answer;
@@ -67,11 +56,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
                 // An agent without a record says so, and the map has no connections of its pods.
                 return null;
             }
-            finally
-            {
-                places.Release();
-            }
-        }));
+        }, cancellationToken);
         return [.. answers.OfType<ConnectionsAnswer>()];
     }
 
