@@ -18,12 +18,11 @@ public sealed class ViewState : IDisposable
     public const string SelectionParameter = "on";
 
     private readonly NavigationManager _navigation;
-    private Dictionary<string, string> _parameters;
+    private ParsedAddress? _parsed;
 
     public ViewState(NavigationManager navigation)
     {
         _navigation = navigation;
-        _parameters = Read();
         navigation.LocationChanged += Follow;
     }
 
@@ -40,7 +39,7 @@ public sealed class ViewState : IDisposable
     public Selection? On => Selection.Parse(this[SelectionParameter]);
 
     /// <summary>A parameter in the address; null: it is not there.</summary>
-    public string? this[string parameter] => _parameters.GetValueOrDefault(parameter);
+    public string? this[string parameter] => ReadParameters().GetValueOrDefault(parameter);
 
     /// <summary>A parameter's moment; null: it is none, or one so far off that the hours around it can't be told.</summary>
     public DateTimeOffset? Moment(string parameter) => DateTimeOffset.TryParse(
@@ -71,12 +70,19 @@ public sealed class ViewState : IDisposable
 
     public void Dispose() => _navigation.LocationChanged -= Follow;
 
-    private void Follow(object? sender, LocationChangedEventArgs e)
+    private void Follow(object? sender, LocationChangedEventArgs e) => Changed?.Invoke();
+
+    /// <summary>Follows the address itself, because the router opens a new page before <see cref="Follow"/> is called.</summary>
+    private Dictionary<string, string> ReadParameters()
     {
-        _parameters = Read();
-        Changed?.Invoke();
+        var (address, parsed) = (_navigation.Uri, _parsed);
+        if (parsed?.Address != address)
+        {
+            _parsed = parsed = new ParsedAddress(address,
+                QueryHelpers.ParseQuery(new Uri(address).Query).ToDictionary(q => q.Key, q => q.Value.ToString(), StringComparer.Ordinal));
+        }
+        return parsed.Parameters;
     }
 
-    private Dictionary<string, string> Read() => QueryHelpers.ParseQuery(new Uri(_navigation.Uri).Query)
-        .ToDictionary(q => q.Key, q => q.Value.ToString(), StringComparer.Ordinal);
+    private sealed record ParsedAddress(string Address, Dictionary<string, string> Parameters);
 }
