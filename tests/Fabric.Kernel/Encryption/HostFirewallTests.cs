@@ -8,9 +8,12 @@ namespace Fabric.Kernel;
 public sealed class HostFirewallTests
 {
     [Theory]
+    [InlineData(false, FirewallStage.Prerouting, "prerouting", "fib saddr . mark . iif oif missing drop")]
     [InlineData(true, FirewallStage.Prerouting, "prerouting", "fib saddr . mark . iif oif missing drop")]
     [InlineData(false, FirewallStage.Input, "input", "iifname != fabt-wgwire reject")]
+    [InlineData(true, FirewallStage.Input, "input", "iifname != fabt-wgwire reject")]
     [InlineData(false, FirewallStage.Output, "output", "oifname != fabt-wgwire drop")]
+    [InlineData(true, FirewallStage.Output, "output", "oifname != fabt-wgwire drop")]
     public async Task The_counters_show_the_stage_that_drops(bool isV6, FirewallStage stage, string hook, string rule)
     {
         await using var bench = new KernelWireGuardBench(isV6);
