@@ -41,7 +41,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     public Action? FlowsMeddled { get; set; }
 
-    public bool IsConnected => Database is { Monitor.IsCurrent: true } && _openFlow is { Disconnected.IsCompleted: false };
+    public bool IsConnected => _database.IsOpen && _openFlow is { Disconnected.IsCompleted: false };
 
     public string? BridgeFault => _database.BridgeFault;
 

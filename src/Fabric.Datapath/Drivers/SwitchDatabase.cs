@@ -12,11 +12,15 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
     private OvsdbSubscription? _changes;
     private BridgeSetup? _setup;
     private long _removalConfig;
+    private bool _wasLost;
 
     public Action? Changed { get; set; }
 
     /// <summary>Null before the first connection.</summary>
     public OpenVSwitchDatabase? Session { get; private set; }
+
+    /// <summary>False from a lost session until the next <see cref="OpenAsync"/>, although the client may have reconnected before the loop saw the loss.</summary>
+    public bool IsOpen => !_wasLost && Session is { Monitor.IsCurrent: true };
 
     public SwitchPorts? Ports { get; private set; }
 
@@ -36,6 +40,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
         await Session.Client.WaitConnectedAsync(cancellationToken);
         await Session.Monitor.WaitAsync(_ => Session.Monitor.IsCurrent ? Session : null, cancellationToken);
         Drain();
+        _wasLost = false;
     }
 
     public async Task SetUpAsync(BridgeSetup setup, Func<OpenVSwitchDatabase, CancellationToken, Task> takeOver, CancellationToken cancellationToken)
@@ -199,6 +204,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
                     Ports!.Reset(Session!.Monitor.Snapshot);
                     break;
                 case OvsdbMonitorEvent.ConnectionLost:
+                    _wasLost = true;
                     break;
             }
         }
