@@ -1,4 +1,4 @@
-using System.ComponentModel;
+using Fabric.Linux.Netlink;
 
 namespace Fabric.Lab;
 
@@ -16,7 +16,7 @@ public sealed class LabDatapath
 
     public static LabDatapath Userspace { get; } = new("userspace", "netdev");
 
-    /// <summary>The one that LAB_DATAPATH names; else the kernel's if it has the openvswitch module.</summary>
+    /// <summary>The one that LAB_DATAPATH names; else the kernel's if it has one.</summary>
     public static LabDatapath Default => s_default.Value;
 
     /// <summary><c>kernel</c> or <c>userspace</c>.</summary>
@@ -39,24 +39,11 @@ public sealed class LabDatapath
 
     private static LabDatapath Choose() => Environment.GetEnvironmentVariable(Variable) switch
     {
-        null or "" => HasModule() ? Kernel : Userspace,
-        "kernel" => HasModule() ? Kernel : throw new LabException($"{Variable}=kernel", 0, "this kernel has no openvswitch module"),
+        null or "" => IsInKernel() ? Kernel : Userspace,
+        "kernel" => IsInKernel() ? Kernel : throw new LabException($"{Variable}=kernel", 0, "this kernel lacks Open vSwitch's datapath"),
         "userspace" => Userspace,
         var other => throw new LabException($"{Variable}={other}", 0, "the value must be kernel or userspace"),
     };
 
-    private static bool HasModule()
-    {
-        if (Directory.Exists("/sys/module/openvswitch"))
-            return true;
-        try
-        {
-            LabCommand.Run("modprobe", "openvswitch");
-            return true;
-        }
-        catch (Exception e) when (e is LabException or Win32Exception)
-        {
-            return false;
-        }
-    }
+    private static bool IsInKernel() => GenericNetlink.HasFamily("ovs_datapath");
 }

@@ -13,7 +13,6 @@ internal static class WireGuardMessage
     public const byte GetDevice = 0, SetDevice = 1;
 
     /// <summary>The size of <c>struct genlmsghdr</c>.</summary>
-    public const int HeaderLength = 4;
 
     public const ushort DevicePrivateKey = 3;
 
@@ -23,11 +22,9 @@ internal static class WireGuardMessage
     private const uint RemovePeer = 1, ReplaceAllowedIps = 2;
     private const int SocketAddressV4Bytes = 16, SocketAddressV6Bytes = 28;
 
-    public static void WriteHeader(NetlinkWriter writer, byte command) => writer.Put(new Header(command, Version: 1, Reserved: 0));
-
     public static void WriteHeader(NetlinkWriter writer, byte command, int linkIndex)
     {
-        WriteHeader(writer, command);
+        GenericNetlink.WriteHeader(writer, command);
         writer.U32(DeviceIndex, (uint)linkIndex);
     }
 
@@ -52,7 +49,7 @@ internal static class WireGuardMessage
     public static WireGuardDevice Parse(ReadOnlySpan<byte> body)
     {
         var device = new WireGuardDevice([], 0, []);
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.After(body, GenericNetlink.HeaderLength);
         while (attributes.Next())
         {
             device = attributes.Type switch
@@ -153,9 +150,6 @@ internal static class WireGuardMessage
     }
 
     private static void U16(NetlinkWriter writer, ushort type, int value) => writer.Attribute(type, BitConverter.GetBytes((ushort)value));
-
-    [StructLayout(LayoutKind.Sequential)]
-    private readonly record struct Header(byte Command, byte Version, ushort Reserved);
 
     /// <summary><c>struct __kernel_timespec</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]

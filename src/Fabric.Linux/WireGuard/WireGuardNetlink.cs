@@ -10,16 +10,13 @@ public sealed class WireGuardNetlink : IDisposable
     /// <summary>The name of the link kind, and of the generic netlink family.</summary>
     public const string Kind = "wireguard";
 
-    private const int GenericFamily = 16;
-    private const ushort Controller = 0x10, FamilyId = 1, FamilyName = 2;
-    private const byte GetFamily = 3;
     private const ushort LinkName = 3, LinkInfo = 18, LinkGroup = 27, InfoKind = 1;
 
-    private readonly NetlinkSocket _socket = NetlinkSocket.Open(GenericFamily);
+    private readonly NetlinkSocket _socket = NetlinkSocket.Open(GenericNetlink.Protocol);
     private ushort _family;
 
     /// <summary>Looked up at the first use, because the lookup loads the module.</summary>
-    private ushort Family => _family != 0 ? _family : _family = FindFamily();
+    private ushort Family => _family != 0 ? _family : _family = GenericNetlink.FindFamily(_socket, Kind);
 
     /// <summary>Creates a device, which is down and has no key. A kernel without the module refuses with EOPNOTSUPP.</summary>
     public static Link CreateDevice(RouteNetlink host, string name, uint group)
@@ -73,21 +70,5 @@ public sealed class WireGuardNetlink : IDisposable
         var writer = batch.Add(Family, 0, $"{operation} of WireGuard device {linkIndex}");
         WireGuardMessage.WriteHeader(writer, WireGuardMessage.SetDevice, linkIndex);
         return writer;
-    }
-
-    private ushort FindFamily()
-    {
-        ushort id = 0;
-        var batch = new NetlinkBatch();
-        var writer = batch.Add(Controller, 0, $"find the netlink family {Kind}", (_, body) =>
-        {
-            var attributes = NetlinkAttributes.After(body, WireGuardMessage.HeaderLength);
-            while (attributes.Next())
-                id = attributes.Type == FamilyId ? WireGuardMessage.Read<ushort>(attributes.Value) : id;
-        });
-        WireGuardMessage.WriteHeader(writer, GetFamily);
-        writer.Text(FamilyName, Kind);
-        _socket.Execute(batch);
-        return id;
     }
 }

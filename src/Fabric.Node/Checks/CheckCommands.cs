@@ -35,7 +35,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
             var network = new NetworkChecks(options, parsed.GetValue(own) ?? [], parsed.GetValue(peers) ?? []);
             var report = new NodeReport(
             [
-                KernelChecks.Modules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim()),
+                KernelChecks.Modules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), Linux.Netlink.GenericNetlink.HasFamily),
                 KernelChecks.Nftables(),
                 await OvsCheck.RunAsync(options, host, parsed.GetValue(installsOvs), time, cancellationToken),
                 .. network.Run(),

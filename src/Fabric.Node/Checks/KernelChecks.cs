@@ -17,7 +17,8 @@ internal static class KernelChecks
         """;
 
     /// <param name="release">The kernel's, as <c>uname -r</c> prints it.</param>
-    public static CheckResult Modules(NodeOptions options, HostTree host, string release)
+    /// <param name="hasFamily">Whether the kernel has a generic netlink family.</param>
+    public static CheckResult Modules(NodeOptions options, HostTree host, string release, Func<string, bool> hasFamily)
     {
         const string Name = "kernel-modules";
         if (!DatapathTypes.IsKernel(options.DatapathType))
@@ -30,11 +31,14 @@ internal static class KernelChecks
         // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
         var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Find($"/lib/modules/{release}/{file}")).OfType<string>()
             .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();
-        string[] missing = [.. needed.Where(module => host.Find($"/sys/module/{module}") is null && !installed.Contains(module))];
+        string[] missing = [.. needed.Where(module => host.Find($"/sys/module/{module}") is null && !installed.Contains(module) && !IsBuiltIn(module))];
         return missing.Length == 0
             ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
             : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
                 "install your distribution's extra kernel modules" + (options.Encryption.IsOn ? "" : ", or use the userspace datapath (datapath-type: netdev)"));
+
+        // Built-in code has a folder in /sys/module only if it has parameters, as the tunnels do, and such a kernel may have no /lib/modules.
+        bool IsBuiltIn(string module) => module switch { "openvswitch" => hasFamily("ovs_datapath"), "wireguard" => hasFamily(module), _ => false };
     }
 
     public static CheckResult Nftables()

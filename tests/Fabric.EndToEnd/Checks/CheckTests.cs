@@ -73,7 +73,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
 
     private void MustNameAMissingModule()
     {
-        var module = Directory.Exists("/sys/module/openvswitch") ? "ip_gre" : "openvswitch";
+        var module = Linux.Netlink.GenericNetlink.HasFamily("ovs_datapath") ? "ip_gre" : "openvswitch";
         // The nodes share this machine's kernel.
         if (module == "ip_gre" && (Directory.Exists("/sys/module/ip_gre") || Directory.Exists("/lib/modules")))
             return;
