@@ -1,4 +1,5 @@
 using System.Text;
+using Fabric.Messages;
 using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Fabric.Datapath;
-using Fabric.Node;
+using Fabric.Messages;
 using Fabric.Node.Agent;
 using Fabric.Node.Checks;
 using Fabric.Node.Install;

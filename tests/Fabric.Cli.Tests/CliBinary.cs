@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Fabric.Lab;
 
 namespace Fabric.Cli.Tests;
 
@@ -8,7 +9,7 @@ internal sealed record CliRun(int ExitCode, string Stdout, string Stderr);
 /// <summary>Runs the published command.</summary>
 internal static class CliBinary
 {
-    public static string FilePath { get; } = Path.Combine(AppContext.BaseDirectory, "cli", "fabric");
+    public static string FilePath { get; } = Path.Combine(LabCheckout.Out, "fabric");
 
     public static Process Start(string socketPath, params string[] arguments) => Start(socketPath, null, arguments);
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Fabric.Lab;
 
 namespace Fabric.Cni.Tests;
 
@@ -9,7 +10,7 @@ internal sealed record CniRun(int ExitCode, string Stdout, string Stderr);
 /// <summary>Runs the published binary as a container runtime does: environment, stdin, stdout, exit code.</summary>
 internal static class CniBinary
 {
-    public static string Path { get; } = System.IO.Path.Combine(AppContext.BaseDirectory, "cni", "fabric-cni");
+    public static string Path { get; } = System.IO.Path.Combine(LabCheckout.Out, "fabric-cni");
 
     public static IReadOnlyDictionary<string, string> Add(string socket) => new Dictionary<string, string>
     {

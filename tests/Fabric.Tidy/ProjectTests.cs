@@ -73,6 +73,17 @@ public sealed class ProjectTests
     }
 
     [Fact]
+    public void A_project_that_uses_Akka_runs_its_analyzers()
+    {
+        foreach (var file in Tree.Ending(".csproj").Where(file => !file.Text.Contains("<UsesAkka>true<", StringComparison.Ordinal)))
+        {
+            if (Tree.CSharp.Under(Path.GetDirectoryName(file.Path) + "/").Any(code => code.Lines.Any(line => line.StartsWith("using Akka", StringComparison.Ordinal))))
+                _findings.Add(file, 1, "its code uses Akka: set the property UsesAkka to true");
+        }
+        _findings.AssertNone();
+    }
+
+    [Fact]
     public void Messages_use_no_package()
     {
         foreach (var file in Tree.Ending(".csproj").Under("src/Fabric.Messages/"))

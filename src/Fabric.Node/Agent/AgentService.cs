@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Fabric.Datapath;
+using Fabric.Messages;
 using Fabric.Node.Options;
 using Microsoft.Extensions.Hosting;
 
