@@ -16,15 +16,17 @@ internal static class AddressesBenchmark
 {
     private const int Nodes = 100;
 
+    private static readonly int[] Sizes = Scale.Of<int[]>([1_000, 10_000], [200]);
+
     private static readonly TimeSpan CallTime = TimeSpan.FromMilliseconds(2);
 
     public static Task RunAsync(Results results)
     {
-        foreach (var services in new[] { 1_000, 10_000 })
+        foreach (var services in Sizes)
             Choose(results, services);
-        foreach (var services in new[] { 1_000, 10_000 })
+        foreach (var services in Sizes)
             Give(results, services);
-        foreach (var addresses in new[] { 1_000, 10_000 })
+        foreach (var addresses in Sizes)
             Move(results, addresses);
         return Task.CompletedTask;
     }

@@ -16,13 +16,13 @@ internal static class AgentsBenchmark
     /// </summary>
     private const int Together = 10;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Rest = Scale.Seconds(30);
 
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(2);
 
     public static async Task RunAsync(Results results)
     {
-        foreach (var count in (int[])[3, 30, 60])
+        foreach (var count in Scale.Of<int[]>([3, 30, 60], [3]))
             await MeasureAsync(results, count);
     }
 

@@ -10,7 +10,7 @@ internal static class BgpBenchmark
 {
     private const string Router = "10.90.0.210";
 
-    private const int Services = 10_000;
+    private static readonly int Services = Scale.Of(10_000, 100);
 
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
 

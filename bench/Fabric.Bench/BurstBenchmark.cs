@@ -7,7 +7,7 @@ namespace Fabric.Bench;
 /// <summary>A node that gets 100 pods at once, 20 ADDs in parallel, against the least that the same takes in bulk.</summary>
 internal static class BurstBenchmark
 {
-    private const int Pods = 100;
+    private static readonly int Pods = Scale.Of(100, 20);
     private const int Parallelism = 20;
 
     // What a CNI plugin can't be less than: a process that takes its standard input to a socket and the answer to its output.

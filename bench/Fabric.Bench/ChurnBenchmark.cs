@@ -6,10 +6,10 @@ namespace Fabric.Bench;
 internal static class ChurnBenchmark
 {
     private const int Parallelism = 10;
-    private const int Pods = 5_000;
+    private static readonly int Pods = Scale.Of(5_000, 20);
 
     // By then the runtime has compiled what it will, and every pool is open.
-    private const int Before = 2_000;
+    private static readonly int Before = Scale.Of(2_000, 20);
 
     public static Task RunAsync(Results results)
     {

@@ -10,7 +10,9 @@ namespace Fabric.Bench;
 /// <summary>DEL, and an ADD that runs beside it, with a large conntrack table against an empty one.</summary>
 internal static class ConntrackBenchmark
 {
-    private const int Entries = 200_000, PortsPerSocket = 50_000, MaxFills = 20;
+    private const int PortsPerSocket = 50_000, MaxFills = 20;
+
+    private static readonly int Entries = Scale.Of(200_000, 2_000);
 
     /// <param name="build">The folder of another build's programs; null: this one's.</param>
     public static Task RunAsync(Results results, string? build, int rounds)

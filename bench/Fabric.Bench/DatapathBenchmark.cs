@@ -17,7 +17,7 @@ internal static class DatapathBenchmark
 
     public static async Task RunAsync(Results results, int rounds)
     {
-        foreach (var count in (int[])[0, 10_000])
+        foreach (var count in Scale.Of<int[]>([0, 10_000], [1_000]))
         {
             var node = new PolicyNode();
             if (count > 0)

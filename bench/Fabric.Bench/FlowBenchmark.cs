@@ -6,7 +6,7 @@ namespace Fabric.Bench;
 /// <summary>10,000 flows in one bundle, against ovs-ofctl with the same flows; and one change (<see cref="FlowChangeBenchmark"/>).</summary>
 internal static class FlowBenchmark
 {
-    private const int Flows = 10_000;
+    private static readonly int Flows = Scale.Of(10_000, 500);
 
     public static async Task RunAsync(Results results, int rounds)
     {

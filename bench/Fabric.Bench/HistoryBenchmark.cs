@@ -53,7 +53,7 @@ internal static class HistoryBenchmark
             await using var made = MadeUpHistory.Begin(Path.Combine(folder.FullName, "journal.db"));
             foreach (var millions in lengths.Order())
             {
-                await made.GrowAsync(millions * 1_000_000L);
+                await made.GrowAsync(millions * Scale.Of(1_000_000L, 3 * Hour));
                 foreach (var question in Questions)
                     Measure(results, made, question, millions, rounds, Path.Combine(folder.FullName, "answer"));
             }

@@ -8,11 +8,11 @@ namespace Fabric.Bench;
 /// <summary>The node journal against a raw SQLite loop over the same tables, in the same run.</summary>
 internal static class JournalBenchmark
 {
-    private const int Rounds = 5;
-    private const int Alone = 10_000;
-    private const int Grouped = 51_200;
+    private static readonly int Rounds = Scale.Of(5, 1);
+    private static readonly int Alone = Scale.Of(10_000, 100);
+    private static readonly int Grouped = Scale.Of(51_200, 1_024);
     private const int GroupSize = 256;
-    private const int Replayed = 204_800;
+    private static readonly int Replayed = Scale.Of(204_800, 2_048);
 
     private static readonly PersistenceId Stream = new("port", "0f3c1a2b4d5e6f70-eth0");
 
@@ -93,7 +93,7 @@ internal static class JournalBenchmark
         var path = await NewFile(root, "latency");
         await using var journal = SqliteNodeJournal.Open(path);
         var next = 1L;
-        const int appends = 300_000;
+        var appends = Scale.Of(300_000, 3_000);
         var process = new Samples(appends);
         for (var i = 0; i < appends; i++)
         {

@@ -11,7 +11,7 @@ namespace Fabric.Bench;
 /// <summary>The calls to the kernel that an attachment is made of, each by itself.</summary>
 internal static class LinuxBenchmark
 {
-    private const int Pods = 100;
+    private static readonly int Pods = Scale.Of(100, 10);
 
     public static Task RunAsync(Results results, int rounds)
     {

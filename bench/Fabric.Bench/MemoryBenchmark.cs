@@ -6,13 +6,13 @@ namespace Fabric.Bench;
 /// <remarks>The peers are leases in the store, as their agents would write them; the agent under test gives them their CIDRs.</remarks>
 internal static class MemoryBenchmark
 {
-    private const int Peers = 1_000;
-    private const int Pods = 250;
+    private static readonly int Peers = Scale.Of(1_000, 20);
+    private static readonly int Pods = Scale.Of(250, 5);
     private const double Mebi = 1024 * 1024;
     private static readonly TimeSpan MeshWithin = TimeSpan.FromMinutes(5);
 
     /// <summary>The agent has given back by then what only its start has needed.</summary>
-    private static readonly TimeSpan Settled = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Settled = Scale.Seconds(20);
 
     public static async Task RunAsync(Results results)
     {

@@ -11,7 +11,7 @@ namespace Fabric.Bench;
 /// </remarks>
 internal static class MeshBenchmark
 {
-    private const int Peers = 1_000;
+    private static readonly int Peers = Scale.Of(1_000, 20);
     private const string Bridge = "br-fabric";
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(120);
 

@@ -12,7 +12,7 @@ namespace Fabric.Bench;
 /// </summary>
 internal static class NodeObjectsBenchmark
 {
-    private const int Count = 2_000;
+    private static readonly int Count = Scale.Of(2_000, 20);
 
     private const int Images = 45;
 

@@ -28,7 +28,7 @@ internal sealed class NodeStreams : IDisposable
         var (server, client) = (PodOn(first), PodOn(second));
         var address = IPAddress.Parse($"{JsonNode.Parse(server.Ip("-json", "-4", "address", "show", "eth0"))![0]!["addr_info"]![0]!["local"]}");
         var pair = Keep(new PodPair([server, client], address));
-        LabWait.Until(() => LabNode.Pings(client, address) && Shows(first, path) && Shows(second, path), "the pods reach each other", Long);
+        LabWait.Until(() => client.Pings($"{address}") && Shows(first, path) && Shows(second, path), "the pods reach each other", Long);
         return pair;
     }
 

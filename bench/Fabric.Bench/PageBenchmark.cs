@@ -37,11 +37,12 @@ internal static class PageBenchmark
             Results.Progress($"page: skipped, {missing}");
             return;
         }
+        var cluster = Scale.Of(MadeUpCluster.Large, new MadeUpCluster(nodes: 3, podsOfNode: 50, events: 15_000));
         var made = Directory.CreateTempSubdirectory("fab-t");
         try
         {
             if (folder is null)
-                await MadeUpCluster.Large.WriteAsync(folder = made.CreateSubdirectory("journals").FullName);
+                await cluster.WriteAsync(folder = made.CreateSubdirectory("journals").FullName);
             string[] journals = [.. Directory.GetFiles(folder, "journal.db", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
             await MeasureAsync(results, journals, rounds, "");
             Results.Progress("page: writing flow records");

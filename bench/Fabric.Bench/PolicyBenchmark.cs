@@ -15,7 +15,7 @@ internal static class PolicyBenchmark
 {
     public static async Task RunAsync(Results results, int rounds)
     {
-        foreach (var count in (int[])[1_000, 10_000])
+        foreach (var count in Scale.Of<int[]>([1_000, 10_000], [1_000]))
         {
             var policies = new MadeUpPolicies(count);
             // The first run finds the code compiled by the one before.

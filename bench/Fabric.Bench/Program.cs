@@ -4,12 +4,12 @@ using Fabric.Lab;
 
 CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
 
-var words = args.ToList();
+var words = args.Where(word => word != "--smallest").ToList();
 var jsonPath = Option("--json");
-int[] pods = [.. (Option("--pods") ?? "0,100,250").Split(',').Select(int.Parse)];
-int[] millions = [.. (Option("--millions") ?? "1,10").Split(',').Select(int.Parse)];
-var build = Option("--build");
-var rounds = int.Parse(Option("--rounds") ?? "60");
+int[] pods = [.. (Option("--pods") ?? Scale.Of("0,100,250", "0")).Split(',').Select(int.Parse)];
+int[] millions = [.. (Option("--millions") ?? Scale.Of("1,10", "1")).Split(',').Select(int.Parse)];
+var build = Option("--build") ?? (Scale.IsSmallest ? LabCheckout.Out : null);
+var rounds = int.Parse(Option("--rounds") ?? Scale.Of("60", "2"));
 var journals = Option("--journals");
 var into = Option("--into");
 if (words is ["journals"] && into is not null)
@@ -57,7 +57,7 @@ if (words.Count == 0 || words.Any(w => w != "all" && !benchmarks.Any(b => b.Name
 if (words.Contains("datapath"))
     words.Add("counts");
 var results = new Results();
-foreach (var benchmark in benchmarks.Where(b => words.Contains(b.Name) || (words.Contains("all") && b.Name != "compare")))
+foreach (var benchmark in benchmarks.Where(b => words.Contains(b.Name) || (words.Contains("all") && (b.Name != "compare" || Scale.IsSmallest))))
 {
     if (benchmark.NeedsLab && LabRequirements.Missing is { } missing)
     {
@@ -85,7 +85,7 @@ string? Option(string name)
 int Usage()
 {
     Console.Error.WriteLine($"usage: Fabric.Bench all | {string.Join(" | ", benchmarks.Select(b => b.Name))} [--pods 0,100,250] [--millions 1,10] "
-        + "[--rounds 60] [--build FOLDER] [--journals FOLDER] [--json PATH]");
+        + "[--rounds 60] [--smallest] [--build FOLDER] [--journals FOLDER] [--json PATH]");
     Console.Error.WriteLine("       Fabric.Bench journals --into FOLDER    writes the journals of a made-up cluster: 200 nodes, 10,000 pods, a million events");
     return 2;
 }

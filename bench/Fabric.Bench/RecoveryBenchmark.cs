@@ -14,9 +14,9 @@ namespace Fabric.Bench;
 /// </summary>
 internal static class RecoveryBenchmark
 {
-    private const int Pods = 250;
-    private const int EventsBefore = 1_000_000;
-    private const int EventsAfter = 10_000;
+    private static readonly int Pods = Scale.Of(250, 5);
+    private static readonly int EventsBefore = Scale.Of(1_000_000, 2_000);
+    private static readonly int EventsAfter = Scale.Of(10_000, 2_000);
     private const int Group = 500;
 
     public static async Task RunAsync(Results results, int rounds)
@@ -54,7 +54,7 @@ internal static class RecoveryBenchmark
             recovered.Add(elapsed);
             fabric.KillAgent();
         }
-        results.Add(new ResultRow($"recovery to the first ADD: 1,010,000 events, {Pods} ports", "ms", recovered.Median.TotalMilliseconds,
+        results.Add(new ResultRow($"recovery to the first ADD: {EventsBefore + EventsAfter:n0} events, {Pods} ports", "ms", recovered.Median.TotalMilliseconds,
             recovered.P99.TotalMilliseconds, null, "", 1000));
     }
 

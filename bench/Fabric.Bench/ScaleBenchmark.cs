@@ -19,8 +19,8 @@ internal static class ScaleBenchmark
 
     public static Task RunAsync(Results results)
     {
-        Measure(results, nodes: 1_000, followers: 1_000);
-        Measure(results, nodes: 5_000, followers: 200);
+        foreach (var (nodes, followers) in Scale.Of<(int, int)[]>([(1_000, 1_000), (5_000, 200)], [(Leaving + 10, Leaving + 10)]))
+            Measure(results, nodes, followers);
         return Task.CompletedTask;
     }
 

@@ -16,11 +16,13 @@ namespace Fabric.Bench;
 /// </summary>
 internal static class ServiceBenchmark
 {
-    private const int Services = 10_000, Endpoints = 10, ServerPort = 8080;
+    private const int Endpoints = 10, ServerPort = 8080;
+
+    private static readonly int Services = Scale.Of(10_000, 100);
 
     private const int ProxyEvery = 20;
 
-    private static readonly TimeSpan Within = TimeSpan.FromMinutes(2), Settled = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan Within = TimeSpan.FromMinutes(2), Settled = Scale.Seconds(25);
 
     public static async Task RunAsync(Results results, int rounds)
     {

@@ -12,7 +12,7 @@ namespace Fabric.Bench;
 /// </remarks>
 internal static class StoreTrafficBenchmark
 {
-    private static readonly TimeSpan Watched = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Watched = Scale.Seconds(60);
 
     private static readonly TimeSpan JoinWithin = TimeSpan.FromMinutes(2);
 
@@ -23,7 +23,7 @@ internal static class StoreTrafficBenchmark
             Results.Progress($"store: skipped, {missing}");
             return;
         }
-        foreach (var nodes in new[] { 3, 30, 100 })
+        foreach (var nodes in Scale.Of<int[]>([3, 30, 100], [3]))
             await MeasureAsync(results, nodes);
     }
 

@@ -10,12 +10,13 @@ namespace Fabric.Bench;
 /// <summary>What flow records cost at a high rate of new connections, and how long a query over a day takes.</summary>
 internal static class TrafficBenchmark
 {
-    private const int Rate = 10_000, FlowsOfDay = 1000;
+    private const int Rate = 10_000;
+
+    private static readonly int FlowsOfDay = Scale.Of(1000, 10), Seconds = Scale.Of(10, 1);
 
     /// <summary>The two nodes take turns of ten seconds, the interval of a listing and a write.</summary>
     public static Task ConnectAsync(Results results, int rounds)
     {
-        const int Seconds = 10;
         var datapath = $"{LabDatapath.Default.Name} datapath";
         using var with = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off");
         using var without = new FabricNode(LabDatapath.Default, null, "--remoting-address", "off", "--flow-records", "off");
@@ -45,7 +46,7 @@ internal static class TrafficBenchmark
         node.Cni.Add("server", pods[0]);
         node.Cni.Add("client", pods[1]);
         var address = IPAddress.Parse($"{JsonNode.Parse(pods[0].Ip("-json", "-4", "address", "show", "eth0"))![0]!["addr_info"]![0]!["local"]}");
-        LabWait.Until(() => LabNode.Pings(pods[1], address), "the pods reach each other", TimeSpan.FromMinutes(5));
+        LabWait.Until(() => pods[1].Pings($"{address}"), "the pods reach each other", TimeSpan.FromMinutes(5));
         return new PodPair(pods, address);
     }
 
