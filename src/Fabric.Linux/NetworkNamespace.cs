@@ -45,6 +45,16 @@ public sealed class NetworkNamespace : IDisposable
     /// <returns>Null if the path leads nowhere or to something else. Paths of other mount namespaces do too.</returns>
     public static NetworkNamespace? TryOpen(string path, NetworkNamespaceId id)
     {
+        ArgumentNullException.ThrowIfNull(path);
+        // On a host /var/run is a link to /run. In a container one of the two may be missing.
+        var other = path.StartsWith("/run/", StringComparison.Ordinal) ? "/var" + path
+            : path.StartsWith("/var/run/", StringComparison.Ordinal) ? path["/var".Length..]
+            : null;
+        return TryOpenExactly(path, id) ?? (other is null ? null : TryOpenExactly(other, id));
+    }
+
+    private static NetworkNamespace? TryOpenExactly(string path, NetworkNamespaceId id)
+    {
         if (!File.Exists(path))
             return null;
         try

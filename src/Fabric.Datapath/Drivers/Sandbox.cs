@@ -38,15 +38,7 @@ public sealed class LinuxSandbox(NetworkNamespace ns, string path)
 
     /// <summary>Opens a pod's namespace by the path that the runtime gave, for the caller to dispose.</summary>
     /// <returns>Null if the path leads nowhere, or to another namespace.</returns>
-    public static NetworkNamespace? Find(SandboxRef sandbox)
-    {
-        var id = new NetworkNamespaceId(sandbox.Device, sandbox.Inode);
-        // On a host /var/run is a link to /run. In a container one of the two may be missing.
-        var other = sandbox.Path.StartsWith("/run/", StringComparison.Ordinal) ? "/var" + sandbox.Path
-            : sandbox.Path.StartsWith("/var/run/", StringComparison.Ordinal) ? sandbox.Path["/var".Length..]
-            : null;
-        return NetworkNamespace.TryOpen(sandbox.Path, id) ?? (other is null ? null : NetworkNamespace.TryOpen(other, id));
-    }
+    public static NetworkNamespace? Find(SandboxRef sandbox) => NetworkNamespace.TryOpen(sandbox.Path, new NetworkNamespaceId(sandbox.Device, sandbox.Inode));
 
     protected override void Close() => Namespace.Dispose();
 }
