@@ -52,7 +52,8 @@ internal sealed class KeyRing(NodeParameters node, IWireGuard wireGuard, IKeySto
             return;
         try
         {
-            if (ObsoleteFor > WireGuardLayout.SessionLifetime && !obsolete.Any(key => sessions.IsInUse(key.Key.PublicKey)))
+            var overlap = node.Options.Encryption.KeyOverlap;
+            if (ObsoleteFor > overlap && !obsolete.Any(key => sessions.HadHandshakeWithin(key.Key.PublicKey, overlap)))
                 Delete(obsolete);
             else if (WhyNewKey(entry) is { } reason)
                 await CreateAsync(reason, cancellationToken);

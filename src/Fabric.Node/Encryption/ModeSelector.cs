@@ -12,9 +12,6 @@ namespace Fabric.Node.Encryption;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class ModeSelector(NodeParameters node, NodeFold fold, ClusterLink cluster, TimeProvider time)
 {
-    /// <summary>Long enough for a peer to notice its handshake, or for the cluster to notice that the peer's agent is down.</summary>
-    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(30);
-
     // The fold has the previous agent until this one has recorded its start.
     private bool _isStrictDue = fold.State.Encryption.Mode == EncryptionMode.Strict || fold.State.Agent?.BootId != node.BootId;
     private long _readySince = time.GetTimestamp();
@@ -46,8 +43,9 @@ internal sealed class ModeSelector(NodeParameters node, NodeFold fold, ClusterLi
             : null;
         if (obstacle is not null)
             _readySince = time.GetTimestamp();
-        _isStrictDue = obstacle is null && time.GetElapsedTime(_readySince) >= SettlingTime;
-        return _isStrictDue ? null : obstacle ?? $"it begins when all nodes have encrypted for {SettlingTime.TotalSeconds:0} s";
+        var delay = node.Options.Encryption.StrictDelay;
+        _isStrictDue = obstacle is null && time.GetElapsedTime(_readySince) >= delay;
+        return _isStrictDue ? null : obstacle ?? $"it begins when all nodes have encrypted for {delay.TotalSeconds:0} s";
     }
 
     private string? WhyNotOff(EncryptionState current, ClusterKeys.State? keys) =>

@@ -34,7 +34,8 @@ internal sealed class SessionWatch(TimeProvider time)
 
     public bool IsInUse(SessionKeys keys) => HasHandshake(keys) && !IsSilent(keys);
 
-    public bool IsInUse(PublicKey ownKey) => _seen?.Keys.Any(keys => keys.OwnKey == ownKey && IsInUse(keys)) == true;
+    public bool HadHandshakeWithin(PublicKey ownKey, TimeSpan period) => _seen is not null
+        && _seen.Any(session => session.Key.OwnKey == ownKey && session.Value.Handshake is not null && time.GetElapsedTime(session.Value.Since) <= period);
 
     private Seen? Find(SessionKeys keys) => _seen?.GetValueOrDefault(keys);
 

@@ -11,9 +11,15 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
 {
     public const int DefaultPort = 61_820;
 
-    private static readonly TimeSpan MinKeyLifetime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinKeyLifetime = TimeSpan.FromMinutes(10), MaxKeyOverlap = MinKeyLifetime / 2;
 
     public static EncryptionOptions Off { get; } = new(EncryptionMode.Off, DefaultPort, null);
+
+    /// <summary>By default long enough for a peer to notice its handshake, or for the cluster to notice that the peer's agent is down.</summary>
+    public TimeSpan StrictDelay { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>How long an old key must be without handshakes before it is deleted. By default that proves that no peer uses it.</summary>
+    public TimeSpan KeyOverlap { get; init; } = WireGuardLayout.SessionLifetime;
 
     public bool IsOn => Mode != EncryptionMode.Off;
 
@@ -26,7 +32,11 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
         if (isStrict && !isOn)
             errors.Add($"{raw.Source("encryption-strict")}: it would drop all pod traffic between nodes; set --encryption wireguard");
         return new EncryptionOptions(!isOn ? EncryptionMode.Off : isStrict ? EncryptionMode.Strict : EncryptionMode.On,
-            values.Number("wireguard-port", 1, WireGuardLayout.MaxPort), ReadLifetime(raw, errors));
+            values.Number("wireguard-port", 1, WireGuardLayout.MaxPort), ReadLifetime(raw, errors))
+        {
+            StrictDelay = values.Duration("encryption-strict-delay", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
+            KeyOverlap = values.Duration("wireguard-key-overlap", TimeSpan.FromSeconds(1), MaxKeyOverlap),
+        };
     }
 
     /// <summary>The other options that can't work with these.</summary>

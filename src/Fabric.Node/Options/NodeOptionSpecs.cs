@@ -25,8 +25,11 @@ public static class NodeOptionSpecs
         new("overlay-port", "PORT", "The overlay's UDP port.", null, "4789 for vxlan, 6081 for geneve"),
         new("encryption", "off|wireguard", "Encrypt pod traffic between nodes. It is tunneled then, in every routing mode.", "off"),
         new("encryption-strict", "on|off", "Drop pod traffic between nodes that is not encrypted.", "off"),
+        new("encryption-strict-delay", "DURATION", "How long all nodes of a running cluster must have encrypted before strict mode begins.", "30s"),
         new("wireguard-port", "PORT", "The first of WireGuard's four UDP ports.", $"{EncryptionOptions.DefaultPort}"),
         new("wireguard-key-lifetime", "AGE|off", "The age at which this node replaces its WireGuard key.", "30d"),
+        new("wireguard-key-overlap", "DURATION", "How long an old key must be without handshakes before it is deleted. "
+            + "With less than 3m, a rotation can cut off a peer whose agent is down.", "3m"),
         new("service-cidr", "CIDR[,CIDR6]|auto", "The CIDR of all ClusterIPs. It must not overlap --cluster-cidr. auto reads it from Kubernetes.",
             "10.96.0.0/12"),
         new("no-masquerade-cidr", "CIDR[,…]", "Destinations outside the cluster to which pod traffic is not masqueraded.", ""),

@@ -168,6 +168,8 @@ public sealed class NodeOptionsTests
     [InlineData("overlay-port", "61823", "WireGuard needs the ports 61820 to 61823")]
     [InlineData("k-vswitch-peers", "on", "can't encrypt")]
     [InlineData("wireguard-port", "65533", "65532")]
+    [InlineData("wireguard-key-overlap", "6m", "from 1s to 300s")]
+    [InlineData("encryption-strict-delay", "0s", "from 1s to 3600s")]
     [InlineData("wireguard-key-lifetime", "1m", "at least 10m")]
     public void What_strict_encryption_cannot_work_with_is_refused_by_name(string name, string value, string reason)
     {
