@@ -5,6 +5,7 @@
 #   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, bgp, tests, browser, lint (the table below)
 #   scripts/install-dependencies.sh image        installs what goes into the images
 #   scripts/install-dependencies.sh arm64        installs what building for arm64 needs
+#   scripts/install-dependencies.sh uml          installs what building User-Mode Linux needs
 #   scripts/install-dependencies.sh emulator     installs what running the programs for arm64 needs
 #   scripts/install-dependencies.sh --missing …  prints the missing packages, one per line, and changes nothing
 #
@@ -62,6 +63,12 @@ arm64       gcc-aarch64-linux-gnu        aarch64-linux-gnu-gcc
 arm64       libc6-dev-arm64-cross        /usr/aarch64-linux-gnu/lib/libc.a
 arm64       binutils                     readelf
 arm64       busybox-static               /bin/busybox
+uml         gcc                          gcc
+uml         libc6-dev                    /usr/include/stdlib.h
+uml         bc                           bc
+uml         bison                        bison
+uml         flex                         flex
+uml         xz-utils                     xz
 emulator    qemu-user-static             /usr/bin/qemu-aarch64-static
 '
 print_only=0
