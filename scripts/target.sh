@@ -85,8 +85,8 @@ debian_packages() {
   for file in "${taken[@]}"; do
     real=$(readlink -f "$machine$file")
     real=${real#"$machine"}
-    dpkg-query --admindir="$database" -S "$real" 2>/dev/null || dpkg-query --admindir="$database" -S "${real#/usr}" 2>/dev/null || true
-  done | sed 's/:.*//' | sort -u | while read -r package; do
+    printf '%s\n' "$real" "${real#/usr}"
+  done | { xargs -d '\n' dpkg-query --admindir="$database" -S 2>/dev/null || true; } | sed 's/:.*//' | sort -u | while read -r package; do
     printf 'deb %s %s\n' "$package" "$(dpkg-query --admindir="$database" -W -f '${Version}\n' "$package" 2>/dev/null | head -1)"
   done
 }
