@@ -14,9 +14,9 @@ namespace Fabric.Bench;
 /// </remarks>
 internal static class AddressesBenchmark
 {
-    private const int Nodes = 100;
+    private static readonly int Nodes = Scale.Of(100, 5);
 
-    private static readonly int[] Sizes = Scale.Of<int[]>([1_000, 10_000], [200]);
+    private static readonly int[] Sizes = Scale.Of<int[]>([1_000, 10_000], [50]);
 
     private static readonly TimeSpan CallTime = TimeSpan.FromMilliseconds(2);
 

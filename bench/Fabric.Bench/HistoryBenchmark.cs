@@ -6,7 +6,7 @@ namespace Fabric.Bench;
 /// <summary>How long a question about the past takes, asked from a shell, of journals of several lengths.</summary>
 internal static class HistoryBenchmark
 {
-    private const int Members = 1000;
+    private static readonly int Members = Scale.Of(1000, 10);
 
     // An hour of a node on which a pod comes and one goes every 9 s.
     private const int Hour = 6000;

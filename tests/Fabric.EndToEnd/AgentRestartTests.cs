@@ -46,8 +46,8 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         {
             await node.StartAsync();
             using var pod = await node.AddPodAsync();
-            Assert.True(pod.Pings(before.Address));
-            Assert.True(pod.Pings(remote.Address), "the mesh is known from the journal");
+            pod.MustPing(before.Address);
+            pod.MustPing(remote.Address, "the mesh is known from the journal");
             (await pod.DelAsync()).MustSucceed();
             Assert.Equal(joins, Joins(node));
         }

@@ -19,7 +19,7 @@ public sealed class BandwidthTests(CniLab lab) : IClassFixture<CniLab>
         using var toPod = LabTraffic.Open(other.Namespace, AddressFamily.InterNetwork, SocketType.Dgram);
         using var fromPod = LabTraffic.Open(pod.Namespace, AddressFamily.InterNetwork, SocketType.Dgram);
 
-        Assert.True(pod.Pings(other.Address));
+        pod.MustPing(other.Address);
         // Packets that find the queue full are dropped by Open vSwitch already.
         await FloodUntilAsync(toPod, pod.Address, () => Shaper(pod)["overlimits"]!.GetValue<int>() > 0);
         await FloodUntilAsync(fromPod, other.Address, () => DroppedByMeters() > 0);
@@ -49,7 +49,7 @@ public sealed class BandwidthTests(CniLab lab) : IClassFixture<CniLab>
         await lab.First.CrashAndRestartAsync();
 
         Assert.True(HasShaper(pod));
-        Assert.True(pod.Pings("10.244.0.1"));
+        pod.MustPing("10.244.0.1");
         (await pod.CheckAsync()).MustSucceed();
         Assert.Equal(pod.Added!.Stdout, (await pod.Call("ADD").RunAsync()).MustSucceed().Stdout);
     });

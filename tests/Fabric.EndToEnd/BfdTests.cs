@@ -35,7 +35,7 @@ public sealed class BfdTests
         await PathIsAsync(lab, "up", "BFD comes up on both ends");
         using var here = await lab.First.AddPodAsync();
         using var there = await lab.Second.AddPodAsync();
-        Assert.True(here.Pings(there.Address), "pods' packets go as ever");
+        here.MustPing(there.Address, "pods' packets go as ever");
 
         lab.Underlay.SetConnected(lab.Second.Lab, connected: false);
         try

@@ -42,7 +42,7 @@ public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
 
         await CheckAsync(pod, result);
 
-        Assert.True(pod.Pings(other.Address));
+        pod.MustPing(other.Address);
     });
 
     [SkippableFact]
@@ -62,7 +62,7 @@ public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
         (await (call with { Command = "CHECK", PrevResult = result }).RunAsync()).MustSucceed();
         sbr.Del(result);
         (await (call with { Command = "DEL" }).RunAsync()).MustSucceed();
-        Assert.True(other.Pings(pod.Address));
+        other.MustPing(pod.Address);
     });
 
     [SkippableFact]
@@ -72,7 +72,7 @@ public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
         using var pod = await lab.First.AddPodAsync();
         var result = new ReferencePlugin(pod, "sbr").Add(pod.Added!.Json);
 
-        Assert.True(other.Pings(pod.Address));
+        other.MustPing(pod.Address);
         await CheckAsync(pod, result);
     });
 
@@ -101,7 +101,7 @@ public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
 
         var result = firewall.Add(pod.Added!.Json);
 
-        Assert.True(other.Pings(pod.Address));
+        other.MustPing(pod.Address);
         firewall.Check(result);
         await CheckAsync(pod, result);
         firewall.Del(result);
@@ -119,8 +119,8 @@ public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
 
         var result = bandwidth.Add(pod.Added!.Json);
 
-        Assert.True(other.Pings(pod.Address));
-        Assert.True(pod.Pings("10.244.0.1"));
+        other.MustPing(pod.Address);
+        pod.MustPing("10.244.0.1");
         var shaped = lab.First.Namespace.Run("tc", "-s", "qdisc", "show", "dev", pod.HostInterface, "root");
         Assert.Contains("tbf", shaped, StringComparison.Ordinal);
         Assert.DoesNotContain("Sent 0 bytes", shaped, StringComparison.Ordinal);

@@ -19,7 +19,7 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
             foreach (var from in pods)
             {
                 foreach (var to in pods.Where(p => p != from))
-                    Assert.True(from.Pings(to.Address), $"the first packet from {from.Address} to {to.Address} passes");
+                    from.MustPing(to.Address, $"the first packet from {from.Address} to {to.Address} passes");
             }
             // Nobody floods: a pod's packets to a node that they are not for never get there.
             foreach (var (node, pod) in lab.Nodes.Zip(pods))
@@ -40,8 +40,8 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
         await late.StartAsync();
         await MeshIsCompleteAsync([.. lab.Nodes, late]);
         using var pod = await late.AddPodAsync();
-        Assert.True(pod.Pings(old.Address), "the first packet from the new node passes");
-        Assert.True(old.Pings(pod.Address));
+        pod.MustPing(old.Address, "the first packet from the new node passes");
+        old.MustPing(pod.Address);
     });
 
     [SkippableFact]
@@ -56,7 +56,7 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
         {
             await LabWait.UntilAsync(
                 () => IsUnreachableAsync(lab.Third), "the node counts as unreachable", TimeSpan.FromSeconds(40));
-            Assert.True(here.Pings(there.Address));
+            here.MustPing(there.Address);
             Assert.Contains(new NodeName(lab.Third.Lab.Name), (await lab.First.StateAsync()).Tunnels.Keys);
         }
         finally
@@ -78,9 +78,9 @@ public sealed class ClusterTests(ClusterLab lab) : IClassFixture<ClusterLab>
         try
         {
             LabWait.Until(() => !here.Pings(there.Address), "the cut is felt");
-            Assert.True(neighbour.Pings(there.Address), "pods of the node that is cut off reach each other");
+            neighbour.MustPing(there.Address, "pods of the node that is cut off reach each other");
             using var late = await lab.Third.AddPodAsync();
-            Assert.True(neighbour.Pings(late.Address), "a pod attached meanwhile is reached on its node");
+            neighbour.MustPing(late.Address, "a pod attached meanwhile is reached on its node");
             Assert.Equal(flows, lab.First.Flows());
         }
         finally

@@ -14,7 +14,7 @@ public sealed class CniAddTests(CniLab lab) : IClassFixture<CniLab>
     {
         using var a = await lab.First.AddPodAsync();
         using var b = await lab.First.AddPodAsync();
-        Assert.True(b.Pings(a.Address), "the first packet after ADD passes");
+        b.MustPing(a.Address, "the first packet after ADD passes");
         await Leaks.MustBeExactlyAsync(lab.First, a, b);
         (await a.DelAsync()).MustSucceed();
         (await b.DelAsync()).MustSucceed();
@@ -136,7 +136,7 @@ public sealed class CniAddTests(CniLab lab) : IClassFixture<CniLab>
         {
             await Task.WhenAll(pods.Select(p => p.AddAsync()));
             await Leaks.MustBeExactlyAsync(lab.First, pods);
-            Assert.True(pods[0].Pings(pods[19].Address));
+            pods[0].MustPing(pods[19].Address);
             Assert.All(await Task.WhenAll(pods.Select(p => p.DelAsync())), d => d.MustSucceed());
             await Leaks.MustBeExactlyAsync(lab.First);
         }

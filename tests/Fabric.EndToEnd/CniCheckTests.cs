@@ -60,7 +60,7 @@ public sealed class CniCheckTests(CniLab lab) : IClassFixture<CniLab>
         using var other = await lab.First.AddPodAsync();
         lab.First.Ovs.Vsctl("del-port", EndToEndNode.BridgeName, pod.HostInterface);
         (await pod.CheckAsync()).MustSucceed();
-        Assert.True(other.Pings(pod.Address));
+        other.MustPing(pod.Address);
         await Leaks.MustBeExactlyAsync(lab.First, pod, other);
     });
 
@@ -74,7 +74,7 @@ public sealed class CniCheckTests(CniLab lab) : IClassFixture<CniLab>
         (await pod.CheckAsync()).MustSucceed();
         Assert.Empty(before.Except(lab.First.Flows()));
         Assert.Empty(lab.First.Flows().Except(before));
-        Assert.True(other.Pings(pod.Address));
+        other.MustPing(pod.Address);
     });
 
     [SkippableFact]

@@ -34,7 +34,7 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
         var (here, there) = (await RunAsync(lab.First), await RunAsync(lab.Second));
         try
         {
-            LabWait.Until(() => LabNode.Pings(here.Network!, System.Net.IPAddress.Parse(there.Addresses[0])), "the other node's sandbox answers");
+            LabWait.Until(() => here.Network!.Pings(there.Addresses[0]), "the other node's sandbox answers");
             using var server = LabTraffic.Serve(there.Network!, 8080, "there");
             Assert.Equal($"there {here.Addresses[0]}", await LabTraffic.AskAsync(here.Network!, there.Addresses[0], 8080));
             Assert.StartsWith("there ", await LabTraffic.AskAsync(lab.Second.Namespace, there.Addresses[0], 8080), StringComparison.Ordinal);
@@ -153,7 +153,7 @@ public sealed class ContainerdTests(ContainerdLab lab) : IClassFixture<Container
         var (pod, other) = (await RunAsync(lab.First), await RunAsync(lab.First));
         runtime.Kill();
         lab.First.Agent!.Kill();
-        Assert.True(LabNode.Pings(pod.Network!, System.Net.IPAddress.Parse(other.Addresses[0])));
+        pod.Network!.MustPing(other.Addresses[0]);
         runtime.Start();
         await lab.First.StartAsync();
         var again = await runtime.PodAsync(pod.Id);

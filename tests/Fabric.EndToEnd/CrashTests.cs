@@ -33,7 +33,7 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
             Assert.Contains((await CniCall.ReadAsync(add)).Code, (int[])[0, 11]);
             await RetryAddAsync(pod);
             await Leaks.MustBeExactlyAsync(Node, bystander, pod);
-            Assert.True(bystander.Pings(pod.Address));
+            bystander.MustPing(pod.Address);
             (await pod.DelAsync()).MustSucceed();
         }
         await Leaks.MustBeExactlyAsync(Node, bystander);
@@ -55,29 +55,23 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
             Assert.DoesNotContain("eth0", pod.Namespace.Ip("-br", "link", "show"), StringComparison.Ordinal);
             await Leaks.MustBeExactlyAsync(Node, bystander);
         }
-        Assert.True(bystander.Pings("10.244.0.1"));
+        bystander.MustPing("10.244.0.1");
     });
 
     [SkippableTheory]
-    [InlineData("ADD", "attachment-requested/1")]
     [InlineData("ADD", "address-assigned/1")]
+    [InlineData("DEL", "port-unplumbed/1")]
+    public Task Killed_halfway_nothing_is_leaked(string command, string manifest) => KillAfterAsync(command, manifest);
+
+    [SkippableTheory]
+    [InlineData("ADD", "attachment-requested/1")]
     [InlineData("ADD", "ofport-assigned/1")]
     [InlineData("ADD", "attachment-ready/1")]
     [InlineData("DEL", "detach-requested/1")]
-    [InlineData("DEL", "port-unplumbed/1")]
     [InlineData("DEL", "holding-released/1")]
     [InlineData("DEL", "detached/1")]
-    public Task Killed_right_after_an_event_is_journalled_nothing_is_leaked(string command, string manifest) => lab.TestAsync(async () =>
-    {
-        using var pod = Node.NewPod();
-        if (command == "DEL")
-            await pod.AddAsync();
-        using var call = pod.Call(command).Start();
-        await EventAsync(pod, manifest);
-        await Node.CrashAndRestartAsync();
-        await CniCall.ReadAsync(call);
-        await SettleAsync(pod, command);
-    });
+    [Trait("Tier", "all")]
+    public Task Killed_right_after_any_other_event_nothing_is_leaked(string command, string manifest) => KillAfterAsync(command, manifest);
 
     /// <summary>Each daemon, frozen, holds the agent at a step that waits for it.</summary>
     [SkippableTheory]
@@ -149,4 +143,16 @@ public sealed class CrashTests(CrashLab lab) : IClassFixture<CrashLab>
             return false;
         }, $"{stream} has {manifest}");
     }
+
+    private Task KillAfterAsync(string command, string manifest) => lab.TestAsync(async () =>
+    {
+        using var pod = Node.NewPod();
+        if (command == "DEL")
+            await pod.AddAsync();
+        using var call = pod.Call(command).Start();
+        await EventAsync(pod, manifest);
+        await Node.CrashAndRestartAsync();
+        await CniCall.ReadAsync(call);
+        await SettleAsync(pod, command);
+    });
 }

@@ -18,7 +18,7 @@ public sealed class DelegatedIpamTests(CniLab lab) : IClassFixture<CniLab>
         Assert.Contains("10.244.0.200/24", pod.Namespace.Ip("address", "show", "eth0"), StringComparison.Ordinal);
         Assert.Contains("default via 10.244.0.1", pod.Namespace.Ip("route"), StringComparison.Ordinal);
         Assert.Equal(["10.244.0.200"], leases());
-        Assert.True(pod.Pings("10.244.0.1"));
+        pod.MustPing("10.244.0.1");
         (await (pod.Call("CHECK") with { CniVersion = Version, Extra = extra, PrevResult = added.Json }).RunAsync()).MustSucceed();
         (await (pod.Call("DEL") with { CniVersion = Version, Extra = extra }).RunAsync()).MustSucceed();
         Assert.Empty(leases());
@@ -112,10 +112,10 @@ public sealed class DelegatedIpamTests(CniLab lab) : IClassFixture<CniLab>
             StringComparison.Ordinal);
         Assert.Contains($"held by {second.ContainerId}/eth0",
             (await (third.Call("ADD") with { Args = "IP=10.244.0.77" }).RunAsync()).MustFail(109).Message, StringComparison.Ordinal);
-        Assert.True(first.Pings("10.244.0.77"));
+        first.MustPing("10.244.0.77");
         (await (second.Call("DEL") with { CniVersion = Version, Extra = Static("10.244.0.77/24") }).RunAsync()).MustSucceed();
         (await (third.Call("ADD") with { CniVersion = Version, Extra = Static("10.244.0.77/24") }).RunAsync()).MustSucceed();
-        Assert.True(first.Pings("10.244.0.77"));
+        first.MustPing("10.244.0.77");
         (await third.DelAsync()).MustSucceed();
     });
 

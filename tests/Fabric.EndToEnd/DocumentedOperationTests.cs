@@ -38,7 +38,7 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
     public Task A_cluster_upgrades_switches_from_kube_proxy_rolls_back_switches_again_and_uninstalls() => lab.TestAsync(async () =>
     {
         var guide = new Manual(lab.Cluster);
-        ApplyServices();
+        ApplyService();
         LabKubeadm.InstallKubeProxy(lab.Cluster, KubeletLab.ClusterCidr);
         guide.Shell("kubectl apply --server-side -f k8s/fabric.yaml");
         lab.WaitForAgents();
@@ -57,11 +57,13 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
                 await MustServeAsync(pods[1], byKubeProxy: true);
             }
             Assert.Contains("the upgrade is final", guide.Run("install/upgrade.md", "Finalize"), StringComparison.Ordinal);
-            guide.Run("guides/services.md", "Remove kube-proxy");
+            guide.Run("guides/services.md", "Switch with the manifests");
+            guide.Run("guides/services.md", "Delete kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
             guide.Run("guides/services.md", "Roll back to kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: true);
-            guide.Run("guides/services.md", "Remove kube-proxy");
+            guide.Run("guides/services.md", "Switch with the manifests");
+            guide.Run("guides/services.md", "Delete kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
         }
         guide.Shell("kubectl delete daemonset web client --cascade=foreground");
@@ -133,15 +135,7 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
         }
     }
 
-    /// <summary>The lab's API server does not publish its own endpoint, because nodes reach it through a relay.</summary>
-    private void ApplyServices() => lab.Cluster.Apply($$$"""
-        apiVersion: discovery.k8s.io/v1
-        kind: EndpointSlice
-        metadata: {name: kubernetes, namespace: default, labels: {kubernetes.io/service-name: kubernetes}}
-        addressType: IPv4
-        endpoints: [{addresses: [{{{KubeletLab.ServerAddress}}}], conditions: {ready: true}}]
-        ports: [{name: https, port: {{{lab.Cluster.Port}}}}]
-        ---
+    private void ApplyService() => lab.Cluster.Apply($$$"""
         apiVersion: v1
         kind: Service
         metadata: {name: web, namespace: default}

@@ -15,7 +15,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
         using var here = await lab.First.AddPodAsync();
         using var there = await lab.Second.AddPodAsync();
         await WaitForTunnelsAsync(lab.First, lab.Second, Patience);
-        Assert.True(here.Pings(there.Address), "the first packet passes");
+        here.MustPing(there.Address, "the first packet passes");
         Assert.NotEqual(here.Address.Split('.')[2], there.Address.Split('.')[2]);
     });
 
@@ -35,7 +35,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
             await late.StartAsync();
             await WaitForTunnelsAsync(lab.First, late, Patience);
             using var there = await late.AddPodAsync();
-            Assert.True(here.Pings(there.Address), "the first packet to the new node passes");
+            here.MustPing(there.Address, "the first packet to the new node passes");
         }
         finally
         {
@@ -56,7 +56,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
         {
             await SaysAsync(lab.First, from, "the cluster store can't be used");
             using var pod = await lab.First.AddPodAsync();
-            Assert.True(pod.Pings(there.Address), "the mesh is as it was");
+            pod.MustPing(there.Address, "the mesh is as it was");
             (await lab.First.Call("STATUS").RunAsync()).MustSucceed();
             (await pod.DelAsync()).MustSucceed();
             // Also for one that has no journal to go by yet: it waits.
@@ -85,7 +85,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
             await LabWait.UntilAsync(() => Task.FromResult(lab.LastOf(lab.Second)!.StartsWith("member-unreachable/", StringComparison.Ordinal)),
                 "the node counts as unreachable", Patience);
             using var late = await lab.Second.AddPodAsync();
-            Assert.True(pod.Pings(late.Address), "a pod attached meanwhile is reached on its node");
+            pod.MustPing(late.Address, "a pod attached meanwhile is reached on its node");
             (await lab.Second.Call("STATUS").RunAsync()).MustSucceed();
             Assert.Contains(new NodeName(lab.Second.Lab.Name), (await lab.First.StateAsync()).Tunnels.Keys);
         }

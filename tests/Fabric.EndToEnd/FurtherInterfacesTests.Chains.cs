@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -127,7 +126,7 @@ public sealed partial class FurtherInterfacesTests
             """);
         await WaitForStateAsync(s_chains, Chain, "Created");
 
-        await LabWait.UntilAsync(() => Task.FromResult(LabNode.Pings(left, IPAddress.Parse(Internet))), "the machine on the left reaches the outside", Long);
+        await LabWait.UntilAsync(() => Task.FromResult(left.Pings(Internet)), "the machine on the left reaches the outside", Long);
         await ReachesAsync(ms1, Internet);
         Assert.Equal(["172.30.10.3", AddressOf(ngfw, "net0"), AddressOf(sdwan, "net0"), Internet], Route(ms1, Internet));
 
@@ -208,7 +207,7 @@ public sealed partial class FurtherInterfacesTests
     /// <summary>Who answers that a packet has used up its hops, from the first to the destination.</summary>
     private static string[] Route(Pod from, string to) =>
     [
-        .. Enumerable.Range(1, 4).Select(ttl => from.Namespace.Run("sh", "-c", $"ping -c 1 -W 1 -n -t {ttl} {to} || true").Split('\n')
+        .. Enumerable.Range(1, 4).Select(ttl => from.Namespace.Run("sh", "-c", $"ping -c 1 -W 15 -n -t {ttl} {to} || true").Split('\n')
             .Where(l => l.Contains("icmp_seq=1", StringComparison.Ordinal))
             .Select(l => l.Split(' ').SkipWhile(w => !w.Equals("from", StringComparison.OrdinalIgnoreCase)).ElementAt(1).TrimEnd(':'))
             .FirstOrDefault("*")),

@@ -56,7 +56,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
             await lab.Api.DeleteAsync(Ovn4nfvKind.All[0].Resource, "default", name, null, default);
         await WaitForStateAsync(Ovn4nfvKind.All[0], "ovn-port-net", "DeleteInternalError");
         await WaitForNoteAsync("ovn-port-net", "InUse", lab.First.Lab.Name);
-        Assert.True(here.Pings(AddressOf(there, "net0")), "a network in use serves on");
+        here.MustPing(AddressOf(there, "net0"), "a network in use serves on");
         (await here.DelAsync()).MustSucceed();
         (await there.DelAsync()).MustSucceed();
         await LabWait.UntilAsync(async () => (await NodeAdmin.NetworksAsync(lab.First)).Networks.IsEmpty, "the networks go with their objects", Long);
@@ -236,7 +236,7 @@ public sealed partial class FurtherInterfacesTests(FurtherInterfacesLab lab) : I
         {
             lab.First.Program = program;
             await lab.First.CrashAndRestartAsync();
-            Assert.True(pod.Pings(AddressOf(other, "net0")));
+            pod.MustPing(AddressOf(other, "net0"));
             (await pod.CheckAsync()).MustSucceed();
         }
         (await pod.DelAsync()).MustSucceed();

@@ -26,7 +26,7 @@ public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostCha
     {
         using var pod = await lab.First.AddPodAsync();
         var gateway = await GatewayAsync(lab.First);
-        Assert.True(pod.Pings(gateway));
+        pod.MustPing(gateway);
 
         // All of Fabric's that a flushed ruleset takes; the test's own underlay needs the rest of it.
         var isKernel = lab.Underlay.Datapath.IsKernel;

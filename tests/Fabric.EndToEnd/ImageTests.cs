@@ -36,7 +36,7 @@ public sealed class ImageTests(ImageLab lab) : IClassFixture<ImageLab>
             Assert.Contains($"plugins in {host.CniBin}", agent.InitLog, StringComparison.Ordinal);
             await agent.StartAsync(agent.Image);
             using var pod = await node.AddPodAsync();
-            Assert.True(pod.Pings("10.244.0.1"));
+            pod.MustPing("10.244.0.1");
             Assert.True(File.Exists(Path.Combine(host.CniBin, "fabric-cni")), "it has put its binary on the host");
             await LabWait.UntilAsync(async () => (await agent.Runtime.NetworkAsync()).IsReady, "containerd sees the network");
             Assert.Contains("members", agent.Fabric("--help"), StringComparison.Ordinal);

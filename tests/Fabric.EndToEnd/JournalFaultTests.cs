@@ -40,7 +40,7 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
         Assert.Contains("fabric_journal_writable 0", node.Namespace.Run("curl", "-s", "http://127.0.0.1:9441/metrics"), StringComparison.Ordinal);
         Assert.Contains("disk is full", node.Log, StringComparison.Ordinal);
         (await going.DelAsync()).MustSucceed();
-        Assert.True(here.Pings(neighbour.Address));
+        here.MustPing(neighbour.Address);
 
         lab.Disk.Free();
         await UntilStatusIsAsync(0, "");
@@ -48,7 +48,7 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
             e => e.To > e.From && e.Reason.Contains("full", StringComparison.Ordinal), "the gap is named", s_soon);
         Assert.Contains("full", (await FabricTool.RunAsync(node, "journal", "info")).MustEndWith(0).Stdout, StringComparison.Ordinal);
         using var later = await node.AddPodAsync();
-        Assert.True(later.Pings(here.Address));
+        later.MustPing(here.Address);
         await ping.MustHaveLostNothingAsync();
         Assert.Contains("fabric_journal_writable 1", node.Namespace.Run("curl", "-s", "http://127.0.0.1:9441/metrics"), StringComparison.Ordinal);
     });
@@ -85,7 +85,7 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
         await LabWait.UntilAsync(async () => !(await FabricTool.RunAsync(node, "ports")).MustEndWith(0).Stdout.Contains(going.ContainerId, StringComparison.Ordinal),
             "the journal has the detachment", s_soon);
         using var later = await node.AddPodAsync();
-        Assert.True(later.Pings(here.Address));
+        later.MustPing(here.Address);
         await ping.MustHaveLostNothingAsync();
     });
 
@@ -112,7 +112,7 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
 
         await node.WaitForEventAsync<NodeEvent.JournalReplaced>(_ => true, "the new journal says what it replaces", s_soon);
         (await FabricTool.RunAsync(node, "journal", "check")).MustEndWith(0);
-        Assert.True(here.Pings(neighbour.Address));
+        here.MustPing(neighbour.Address);
         await ping.MustHaveLostNothingAsync();
         (await here.CheckAsync()).MustSucceed();
     });

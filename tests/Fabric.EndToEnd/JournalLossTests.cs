@@ -42,7 +42,8 @@ public sealed class JournalLossTests(JournalLossLab lab) : IClassFixture<Journal
         await across.MustHaveLostNothingAsync();
         using var later = await node.AddPodAsync();
         Assert.DoesNotContain(later.Address, new[] { here.Address, neighbour.Address });
-        Assert.True(later.Pings(here.Address) && later.Pings(remote.Address));
+        later.MustPing(here.Address);
+        later.MustPing(remote.Address);
         (await here.CheckAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(node, here, neighbour, later);
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -16,8 +15,8 @@ public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
     {
         lab.Install();
         var pods = await lab.PodsAsync("web");
-        Assert.True(LabNode.Pings(pods[0].Network!, IPAddress.Parse(pods[1].Addresses[0])), "the first packet passes");
-        Assert.True(LabNode.Pings(pods[1].Network!, IPAddress.Parse(pods[0].Addresses[0])));
+        pods[0].Network!.MustPing(pods[1].Addresses[0], "the first packet passes");
+        pods[1].Network!.MustPing(pods[0].Addresses[0]);
         lab.Cluster.Kubectl("wait", "--for=condition=Ready", "nodenetworks", "--all", "--timeout=90s");
     });
 
@@ -29,7 +28,7 @@ public sealed class KubeletTests(KubeletLab lab) : IClassFixture<KubeletLab>
         var image = Manifest.Read().Image;
         foreach (var kubelet in lab.Kubelets)
             kubelet.Runtime.Tag(ImageTests.Registry + image, ImageTests.NextImage);
-        LabWait.Until(() => LabNode.Pings(pods[0].Network!, IPAddress.Parse(pods[1].Addresses[0])), "the pods reach each other");
+        LabWait.Until(() => pods[0].Network!.Pings(pods[1].Addresses[0]), "the pods reach each other");
         using var there = RunningPing.Start(pods[0].Network!, pods[1].Addresses[0], "0.01");
         using var back = RunningPing.Start(pods[1].Network!, pods[0].Addresses[0], "0.01");
         foreach (var next in (string[])[ImageTests.NextImage, image])

@@ -18,7 +18,7 @@ public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture
         using var here = await lab.First.AddPodAsync();
         using var there = await lab.Second.AddPodAsync();
         await WaitForTunnelsAsync(lab.First, lab.Second, Long);
-        Assert.True(here.Pings(there.Address), "the first packet passes");
+        here.MustPing(there.Address, "the first packet passes");
         var leases = await lab.Api.ListAsync(LeaseObject.Resource, new ObjectQuery("fabric-system"), 0, null, null, default);
         Assert.True(leases.Items.Length > lab.Nodes.Count, "one lease for each node, and the singletons'");
     });
@@ -40,7 +40,7 @@ public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture
             Task.Run(async () =>
             {
                 using var pod = await lab.First.AddPodAsync();
-                Assert.True(pod.Pings(there.Address), "the mesh is as it was");
+                pod.MustPing(there.Address, "the mesh is as it was");
                 (await lab.First.Call("STATUS").RunAsync()).MustSucceed();
                 (await pod.DelAsync()).MustSucceed();
             }).GetAwaiter().GetResult();

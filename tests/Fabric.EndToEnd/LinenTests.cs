@@ -113,13 +113,13 @@ public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
         using var node = lab.NewNode();
         using var pod = new LinenPod(node, 5, "10.244");
         pod.AttachToBridge();
-        Assert.True(pod.Pod.Pings("10.244.0.1"));
+        pod.Pod.MustPing("10.244.0.1");
 
         await node.StartAsync();
         await pod.AddAsync();
 
         await LabWait.UntilAsync(async () => (await StatusAsync()).Contains("10.244.0.0/16 dev kbr0", StringComparison.Ordinal), "status names the route");
-        Assert.True(pod.Pod.Pings("10.244.0.1"));
+        pod.Pod.MustPing("10.244.0.1");
         Assert.Contains("dev kbr0", node.Namespace.Ip("route", "get", pod.Address), StringComparison.Ordinal);
         Assert.Contains("10.244.0.0/16 dev kbr0", node.Log, StringComparison.Ordinal);
 

@@ -68,9 +68,9 @@ public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<Poli
             await MustBecomeAsync(Reach.Parse("to x/*: none; from x/*: none"));
             foreach (var pod in Reach.Names.Select(n => lab[$"x/{n}"]))
             {
-                Assert.True(LabNode.Pings(pod.Pod.Node.Namespace, System.Net.IPAddress.Parse(pod.Pod.Address)), $"{pod.Name} from its node");
+                pod.Pod.Node.Namespace.MustPing(pod.Pod.Address, $"{pod.Name} from its node");
                 var other = lab.Nodes.First(n => n != pod.Pod.Node);
-                Assert.False(LabNode.Pings(other.Namespace, System.Net.IPAddress.Parse(pod.Pod.Address)), $"{pod.Name} from another node");
+                Assert.False(other.Namespace.Pings(pod.Pod.Address), $"{pod.Name} from another node");
             }
         }
         finally

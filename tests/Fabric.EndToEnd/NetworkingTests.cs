@@ -38,7 +38,7 @@ public sealed class NetworkingTests(DualStackLab lab) : IClassFixture<DualStackL
             Assert.Equal(EndToEndNode.Gateway, route["dev"]!.GetValue<string>());
             Assert.Equal(Identity(pod.Address), route["prefsrc"]!.GetValue<string>());
         }
-        Assert.True(pod.Pings(Gateway(pod.Address)));
+        pod.MustPing(Gateway(pod.Address));
     });
 
     [SkippableFact]
@@ -81,8 +81,8 @@ public sealed class NetworkingTests(DualStackLab lab) : IClassFixture<DualStackL
     {
         using var pod = await lab.First.AddPodAsync(ipv6: true);
         using var other = await lab.First.AddPodAsync(ipv6: true);
-        Assert.True(pod.Pings(other.Address));
-        Assert.True(pod.Pings(other.AddressV6));
+        pod.MustPing(other.Address);
+        pod.MustPing(other.AddressV6);
         foreach (var address in (string[])[other.Address, other.AddressV6])
         {
             var neighbour = JsonNode.Parse(pod.Namespace.Ip("-json", "neighbour", "show", address))![0]!;
@@ -118,7 +118,7 @@ public sealed class NetworkingTests(DualStackLab lab) : IClassFixture<DualStackL
         var shown = pod.Namespace.Ip("address", "show", "dev", "eth0", "to", pod.AddressV6);
         Assert.DoesNotContain("tentative", shown, StringComparison.Ordinal);
         LabWait.Until(() => pod.Pings(remote.Address), "the other node's pod answers");
-        Assert.True(pod.Pings(remote.AddressV6));
+        pod.MustPing(remote.AddressV6);
         Assert.Equal("0", pod.Namespace.Run("cat", "/proc/sys/net/ipv6/conf/eth0/accept_ra").Trim());
     });
 

@@ -1,4 +1,3 @@
-using System.Net;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -69,5 +68,5 @@ public sealed class OvsInPodTests(OvsInPodLab lab) : IClassFixture<OvsInPodLab>
     });
 
     private static void AwaitPing(LabSandbox from, LabSandbox to) =>
-        LabWait.Until(() => LabNode.Pings(from.Network!, IPAddress.Parse(to.Addresses[0])), $"{from.Name} reaches {to.Name}", Restart);
+        LabWait.Until(() => from.Network!.Pings(to.Addresses[0]), $"{from.Name} reaches {to.Name}", Restart);
 }

@@ -29,7 +29,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
         LabWait.Until(() => a.Pings(b.Address) && a.Pings(remote.Address), "pods answer again");
         await Leaks.MustBeExactlyAsync(node, a, b);
         using var later = await node.AddPodAsync();
-        Assert.True(later.Pings(a.Address));
+        later.MustPing(a.Address);
     });
 
     [SkippableFact]
@@ -72,7 +72,7 @@ public sealed class OvsRestartTests(OvsLab lab) : IClassFixture<OvsLab>
         await LabWait.UntilAsync(async () => (await node.Call("STATUS").RunAsync()).Succeeded, "STATUS succeeds again",
             TimeSpan.FromSeconds(30));
         using var b = await node.AddPodAsync();
-        Assert.True(b.Pings(a.Address));
+        b.MustPing(a.Address);
         (await a.DelAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(node, b);
     });

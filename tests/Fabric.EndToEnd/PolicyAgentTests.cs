@@ -132,7 +132,8 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         using var web = await lab.AttachAsync(lab.Second, "web-a", "web");
         using var db2 = await lab.AttachAsync(lab.Second, "db-a2", "db");
         using var web2 = await lab.AttachAsync(lab.First, "web-a2", "web");
-        Assert.True(web.Pings(db.Address) && web2.Pings(db2.Address));
+        web.MustPing(db.Address);
+        web2.MustPing(db2.Address);
         var (changes, drops) = (Metric(Changes), Metric(Drops));
         await ChangesAsync(() => lab.PutPolicy(""), reaches: false, "everyone is denied");
         Assert.Equal(changes + 1, Metric(Changes));
@@ -226,7 +227,7 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
             using var pod = await lab.AttachAsync(lab.First, "new-d", "web");
             Assert.False(peer.Pings(pod.Address));
             Assert.False(pod.Pings(peer.Address));
-            Assert.True(LabNode.Pings(lab.First.Namespace, IPAddress.Parse(pod.Address)));
+            lab.First.Namespace.MustPing(pod.Address);
             lab.Way.SetDown(false);
             await LabWait.UntilAsync(() => Task.FromResult(peer.Pings(pod.Address)), "the pod is open", Long);
             Assert.Contains("pod default/new-d", lab.First.Log, StringComparison.Ordinal);

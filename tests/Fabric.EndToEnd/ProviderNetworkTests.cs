@@ -44,7 +44,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
             // The LAN's fragments are larger than the tunnels' MTU.
             foreach (var address in (string[])[v4, v6])
                 onVlan.Run("ping", "-c", "1", "-w", "15", "-s", "5000", "-n", address);
-            Assert.False(Pings(onOtherVlan, v4), "another VLAN is another LAN");
+            Assert.False(onOtherVlan.Pings(v4), "another VLAN is another LAN");
             // Each node sends what it gets to its own pods only, so nothing arrives twice.
             Assert.DoesNotContain("DUP!", onVlan.Run("ping", "-c", "3", "-i", "0.2", "-n", v4), StringComparison.Ordinal);
         }
@@ -59,7 +59,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
         (await FabricTool.RunAsync(lab.First, "verify")).MustEndWith(0);
 
         await lab.First.CrashAndRestartAsync();
-        Assert.True(Pings(onVlan, AddressesOf(here).V4));
+        onVlan.MustPing(AddressesOf(here).V4);
         (await here.DelAsync()).MustSucceed();
         (await there.DelAsync()).MustSucceed();
         await lab.Api.DeleteAsync(s_kind.Resource, "default", "tagged", null, default);
@@ -85,7 +85,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
         await ReachesAsync(here.Namespace, "172.16.34.2");
         await ReachesAsync(there.Namespace, AddressesOf(here).V4);
         Assert.DoesNotContain(Nic, lab.Second.BridgePorts());
-        Assert.False(Pings(there.Namespace, "172.16.34.2"), "its node is not on the LAN");
+        Assert.False(there.Namespace.Pings("172.16.34.2"), "its node is not on the LAN");
         (await here.DelAsync()).MustSucceed();
         (await there.DelAsync()).MustSucceed();
         await lab.Api.DeleteAsync(s_kind.Resource, "default", "plain", null, default);
@@ -121,7 +121,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
         var onVlan = lan.AddMachine(100, "172.16.36.2/24");
         var neighbour = lan.AddMachine(0, "192.0.2.99/24");
         lab.First.Namespace.Ip("address", "add", "192.0.2.77/24", "dev", Nic);
-        Assert.True(Pings(neighbour, "192.0.2.77"));
+        neighbour.MustPing("192.0.2.77");
         await ApplyAsync("beside", "172.16.36.0/24", "172.16.36.2", $$"""
             providerNetType: VLAN
               vlan: {vlanId: "100", providerInterfaceName: {{Nic}}, logicalInterfaceName: {{Nic}}.100, vlanNodeSelector: all}
@@ -138,7 +138,7 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
             await WaitForNoteAsync("beside", $"{Nic} has the node's own address 192.0.2.77, so these pods need the VLAN interface {Nic}.100 on it, and the kernel can't create it");
         }
         Assert.DoesNotContain(Nic, lab.First.BridgePorts());
-        Assert.True(Pings(neighbour, "192.0.2.77"));
+        neighbour.MustPing("192.0.2.77");
         await lab.Api.DeleteAsync(s_kind.Resource, "default", "beside", null, default);
         await MustBeGivenBackAsync();
         await LabWait.UntilAsync(
@@ -263,8 +263,6 @@ public sealed class ProviderNetworkTests(ProviderNetworkLab lab) : IClassFixture
     private static string MacOf(LabNamespace at, string device) =>
         JsonNode.Parse(at.Ip("-json", "link", "show", "dev", device))![0]!["address"]!.GetValue<string>();
 
-    private static bool Pings(LabNamespace from, string address) => LabNode.Pings(from, System.Net.IPAddress.Parse(address));
-
     private static Task ReachesAsync(LabNamespace from, string address) =>
-        LabWait.UntilAsync(() => Task.FromResult(Pings(from, address)), $"{from.Name} reaches {address}", Long);
+        LabWait.UntilAsync(() => Task.FromResult(from.Pings(address)), $"{from.Name} reaches {address}", Long);
 }

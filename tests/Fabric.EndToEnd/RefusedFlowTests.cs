@@ -34,7 +34,7 @@ public sealed class RefusedFlowTests(RefusedFlowLab lab) : IClassFixture<Refused
 
         await ReportedAsync("Service", "web");
         using var client = await lab.First.AddPodAsync();
-        Assert.True(client.Pings(server.Address));
+        client.MustPing(server.Address);
 
         await makeRoom();
         await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(client.Namespace, "10.96.0.80", 80) is not null, "the Service answers", Long);
@@ -52,7 +52,7 @@ public sealed class RefusedFlowTests(RefusedFlowLab lab) : IClassFixture<Refused
         await ReportedAsync("NetworkPolicy", "db");
         LabWait.Until(() => !client.Pings(db.Address), "the pod is isolated, although the rule that allows the client is missing");
         using var other = await lab.First.AddPodAsync();
-        Assert.True(client.Pings(other.Address));
+        client.MustPing(other.Address);
 
         await makeRoom();
         LabWait.Until(() => client.Pings(db.Address), "the rule allows the client");

@@ -197,7 +197,7 @@ public abstract partial class ServiceTests(ServiceLab lab)
     {
         using var pod = await lab.First.AddPodAsync(ipv6: true);
         using var server = LabTraffic.Serve(pod.Namespace, PodPort, "new");
-        Assert.True(LabNode.Pings(lab.First.Namespace, System.Net.IPAddress.Parse(pod.Address)));
+        lab.First.Namespace.MustPing(pod.Address);
         Assert.Equal($"new {lab.FirstIdentity}", await LabTraffic.AskAsync(lab.First.Namespace, pod.Address, PodPort));
         Assert.StartsWith("new ", await LabTraffic.AskAsync(lab.First.Namespace, pod.AddressV6, PodPort), StringComparison.Ordinal);
     });

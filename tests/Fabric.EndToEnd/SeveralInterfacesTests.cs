@@ -17,7 +17,7 @@ public sealed class SeveralInterfacesTests(CniLab lab) : IClassFixture<CniLab>
         Assert.Equal(before, pod.Namespace.Ip("route", "show", "default"));
         Assert.Null(second.Json["routes"]);
         Assert.Equal("10.244.0.1", second.Json["ips"]![0]!["gateway"]!.GetValue<string>());
-        Assert.True(pod.Pings(other.Address));
+        pod.MustPing(other.Address);
         (await (pod.Call("DEL") with { IfName = "net1" }).RunAsync()).MustSucceed();
         (await pod.CheckAsync()).MustSucceed();
     });
@@ -35,7 +35,7 @@ public sealed class SeveralInterfacesTests(CniLab lab) : IClassFixture<CniLab>
 
         Assert.Contains("via 192.0.2.1 dev eth0", pod.Namespace.Ip("route", "show", "default"), StringComparison.Ordinal);
         Assert.Null(second.Json["routes"]);
-        Assert.True(pod.Pings("10.244.0.1"));
+        pod.MustPing("10.244.0.1");
         (await (pod.Call("DEL") with { IfName = "net1" }).RunAsync()).MustSucceed();
         await Leaks.MustBeExactlyAsync(lab.First);
     });

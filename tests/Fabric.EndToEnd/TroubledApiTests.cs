@@ -131,7 +131,7 @@ public sealed class TroubledApiTests(TroubledApiLab lab) : IClassFixture<Trouble
                 await Leaks.MustBeExactlyAsync(node, [.. pods.SelectMany(p => p).Where(p => p.Node == node)]);
             }
             foreach (var from in pods)
-                Assert.All(pods, to => Assert.True(from[0].Pings(to[^1].Address)));
+                Assert.All(pods, to => from[0].MustPing(to[^1].Address));
         }
         finally
         {

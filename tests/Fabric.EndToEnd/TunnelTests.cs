@@ -7,16 +7,22 @@ namespace Fabric.EndToEnd;
 /// <summary>Two nodes with dual-stack pods, for each encapsulation and each family of the underlay.</summary>
 public sealed class TunnelTests
 {
+    [SkippableTheory]
+    [InlineData("geneve", false, 1450)]
+    [InlineData("gre", true, 1438)]
+    public Task Both_families_cross_the_tunnel_from_the_first_packet_on_and_up_to_the_mtu(string overlay, bool ipv6Underlay, int mtuBytes) =>
+        RunAsync(overlay, ipv6Underlay, mtuBytes);
+
     /// <summary>VXLAN over IPv4 is what all other tests run on.</summary>
     [SkippableTheory]
     [InlineData("vxlan", false, 1450)]
     [InlineData("vxlan", true, 1430)]
-    [InlineData("geneve", false, 1450)]
     [InlineData("geneve", true, 1430)]
     [InlineData("gre", false, 1458)]
-    [InlineData("gre", true, 1438)]
-    public async Task Both_families_cross_the_tunnel_from_the_first_packet_on_and_up_to_the_mtu(
-        string overlay, bool ipv6Underlay, int mtuBytes)
+    [Trait("Tier", "all")]
+    public Task So_they_do_in_the_other_combinations(string overlay, bool ipv6Underlay, int mtuBytes) => RunAsync(overlay, ipv6Underlay, mtuBytes);
+
+    private static async Task RunAsync(string overlay, bool ipv6Underlay, int mtuBytes)
     {
         var lab = new OverlayLab(overlay) { HasIpv6Underlay = ipv6Underlay };
         try
@@ -35,8 +41,8 @@ public sealed class TunnelTests
         await LabWait.UntilAsync(() => MeshIsCompleteAsync(lab), "each node has a tunnel to the other");
         using var here = await lab.First.AddPodAsync(ipv6: true);
         using var there = await lab.Second.AddPodAsync(ipv6: true);
-        Assert.True(here.Pings(there.Address), $"the first packet from {here.Address} to {there.Address} passes");
-        Assert.True(there.Pings(here.AddressV6), $"{there.AddressV6} reaches {here.AddressV6}");
+        here.MustPing(there.Address, $"the first packet from {here.Address} to {there.Address} passes");
+        there.MustPing(here.AddressV6, $"{there.AddressV6} reaches {here.AddressV6}");
 
         using var server = LabTraffic.Serve(there.Namespace, 8080, "there");
         Assert.Equal($"there {here.Address}", await LabTraffic.AskAsync(here.Namespace, there.Address, 8080));
@@ -47,8 +53,8 @@ public sealed class TunnelTests
         Assert.Equal(mtuBytes, link["mtu"]!.GetValue<int>());
         foreach (var address in (string[])[there.Address, there.AddressV6])
         {
-            Assert.True(here.PingsWhole(address, mtuBytes), string.Create(
-                CultureInfo.InvariantCulture, $"a packet of {mtuBytes} bytes reaches {address} whole"));
+            here.MustPing(address, string.Create(
+                CultureInfo.InvariantCulture, $"a packet of {mtuBytes} bytes reaches {address} whole"), packetBytes: mtuBytes);
         }
     }
 

@@ -48,7 +48,7 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
         node.Agent!.Terminate();
         Assert.Contains($"pods are attached: default/{pod.ContainerId}.", Assert.Throws<LabException>(() => Uninstall(node)).Message, StringComparison.Ordinal);
         await node.StartAsync();
-        Assert.True(pod.Pings($"{pod.Address[..pod.Address.LastIndexOf('.')]}.1"), "the pod has kept its network");
+        pod.MustPing($"{pod.Address[..pod.Address.LastIndexOf('.')]}.1", "the pod has kept its network");
 
         node.Agent.Terminate();
         Assert.Contains($"cut off: default/{pod.ContainerId}", Uninstall(node, "--force"), StringComparison.Ordinal);
@@ -59,6 +59,7 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "all")]
     public Task It_fails_while_the_bridge_is_left_and_takes_its_options_as_the_agent_does(bool fromFile) => lab.TestAsync(async () =>
     {
         using var node = NewNode();

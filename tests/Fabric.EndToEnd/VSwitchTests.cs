@@ -56,13 +56,13 @@ public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixtu
             spec: { podCIDR: 10.244.200.0/24, clusterCIDR: 10.244.0.0/15, serviceCIDR: 10.96.0.0/12, overlayIP: {{{old.Address}}}, overlayType: gre }
             """);
         await LabWait.UntilAsync(() => Task.FromResult(pod.Pings(VSwitchNode.PodAddress)), "its pod answers", TimeSpan.FromSeconds(60));
-        Assert.True(old.Pings(pod.Address));
+        old.MustPing(pod.Address);
         Assert.Equal("10.244.0.0/15", (await lab.First.StateAsync()).Bridge.Configured!.ClusterCidrs.Single().ToString());
 
         // Without the API the agent starts with what it read last.
         lab.Way.SetDown(true);
         await lab.First.CrashAndRestartAsync();
-        Assert.True(pod.Pings(VSwitchNode.PodAddress));
+        pod.MustPing(VSwitchNode.PodAddress);
         lab.Way.SetDown(false);
 
         lab.First.Options["overlay"] = "vxlan";
@@ -91,10 +91,10 @@ public sealed class VSwitchTests(VSwitchLab lab) : IClassFixture<VSwitchLab>
             spec: { podCIDR: 10.244.200.0/24, clusterCIDR: 10.244.0.0/16, serviceCIDR: 10.96.0.0/12, overlayIP: {{{old.Address}}}, overlayType: vxlan }
             """);
         await LabWait.UntilAsync(() => Task.FromResult(pod.Pings(VSwitchNode.PodAddress)), "its pod answers", TimeSpan.FromSeconds(60));
-        Assert.True(old.Pings(pod.Address));
+        old.MustPing(pod.Address);
 
         await lab.First.CrashAndRestartAsync();
-        Assert.True(pod.Pings(VSwitchNode.PodAddress));
+        pod.MustPing(VSwitchNode.PodAddress);
         await lab.Api.DeleteAsync(VSwitchConfigObject.Resource, null, "old", null, default);
         await LabWait.UntilAsync(() => Task.FromResult(!old.Pings(pod.Address)), "without the object it is a stranger again", TimeSpan.FromSeconds(60));
     });
@@ -130,8 +130,8 @@ public sealed class VSwitchTests(VSwitchLab lab) : IClassFixture<VSwitchLab>
             + "\",\"routes\":[{\"dst\":\"0.0.0.0/0\",\"gw\":\"" + gateway + "\"}]},\"dns\":{}}\n", added.Stdout);
         Assert.Contains($"inet {address} ", pod.Namespace.Ip("address", "show", "eth0"), StringComparison.Ordinal);
         Assert.Contains($"default via {gateway}", pod.Namespace.Ip("route"), StringComparison.Ordinal);
-        Assert.True(pod.Pings(other.Address));
-        Assert.True(pod.Pings(lab.First.Lab.Address.ToString()));
+        pod.MustPing(other.Address);
+        pod.MustPing(lab.First.Lab.Address.ToString());
         Assert.Equal(added.Stdout, (await CallAsync("ADD")).MustSucceed().Stdout);
         (await CallAsync("DEL")).MustSucceed();
         await Leaks.MustBeExactlyAsync(lab.First, other);

@@ -28,8 +28,8 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         Assert.NotEqual(blue.Address, blueThere.Address);
         await WaitForTunnelsAsync(2);
 
-        Assert.True(blue.Pings(blueThere.Address), "the first packet in blue passes");
-        Assert.True(redThere.Pings(red.Address), "the first packet in red passes");
+        blue.MustPing(blueThere.Address, "the first packet in blue passes");
+        redThere.MustPing(red.Address, "the first packet in red passes");
         using var blueServer = LabTraffic.Serve(blueThere.Namespace, 8080, "blue");
         using var redServer = LabTraffic.Serve(redThere.Namespace, 8080, "red");
         Assert.Equal($"blue {blue.Address}", await LabTraffic.AskAsync(blue.Namespace, blueThere.Address, 8080));
@@ -44,7 +44,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         Assert.False(ordinary.Pings(blue.Address), "the default network does not reach blue");
         Assert.False(ordinary.Pings(blueThere.Address), "nor on another node");
         Assert.False(blue.Pings(lab.First.Lab.Address.ToString()), "blue does not reach the host");
-        Assert.False(LabNode.Pings(lab.First.Namespace, IPAddress.Parse(blue.Address)), "the host does not reach blue");
+        Assert.False(lab.First.Namespace.Pings(blue.Address), "the host does not reach blue");
         lab.First.Namespace.Ip("route", "del", "10.9.0.0/24", "dev", EndToEndNode.Gateway);
 
         Assert.True((await blue.CheckAsync()).Succeeded);
@@ -123,7 +123,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         using var here = await lab.First.AddPodAsync("violet");
         using var there = await lab.Second.AddPodAsync("violet");
         await WaitForTunnelsAsync(1);
-        Assert.True(here.Pings(there.Address));
+        here.MustPing(there.Address);
         using (var ping = RunningPing.Start(here, there.Address))
         {
             lab.First.Agent!.Kill();
@@ -135,7 +135,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         }
         using var later = await lab.First.AddPodAsync("violet");
         Assert.NotEqual(here.Address, later.Address);
-        Assert.True(later.Pings(there.Address));
+        later.MustPing(there.Address);
         foreach (var pod in (Pod[])[here, there, later])
             (await pod.DelAsync()).MustSucceed();
         await MustLeaveNothingAsync("violet");
@@ -157,8 +157,8 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
         {
             await node.StartAsync();
             using var pod = await node.AddPodAsync("orange");
-            Assert.True(pod.Pings(before.Address));
-            Assert.True(pod.Pings(there.Address), "the mesh of the network is known from the journal");
+            pod.MustPing(before.Address);
+            pod.MustPing(there.Address, "the mesh of the network is known from the journal");
             using var other = node.NewPod("brown");
             Assert.Contains("has not joined the cluster", (await other.Call("ADD").RunAsync()).MustFail(11).Message, StringComparison.Ordinal);
             (await pod.DelAsync()).MustSucceed();
@@ -184,7 +184,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     /// <summary>The TTL of the answer to one echo request.</summary>
     private static int Ttl(Pod from, string to)
     {
-        var answer = from.Namespace.Run("ping", "-c", "1", "-W", "1", "-n", to);
+        var answer = from.Namespace.MustPing(to);
         var text = answer[(answer.IndexOf("ttl=", StringComparison.Ordinal) + 4)..];
         return int.Parse(text[..text.IndexOf(' ', StringComparison.Ordinal)], CultureInfo.InvariantCulture);
     }

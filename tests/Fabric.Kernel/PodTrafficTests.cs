@@ -16,6 +16,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    [Trait("Tier", "quick")]
     public Task Pods_reach_each_other_on_one_node_and_across_nodes(bool v6) => lab.RunAsync(async () =>
     {
         foreach (var client in lab.Nodes.Select(lab.ClientOn))
@@ -38,6 +39,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    [Trait("Tier", "quick")]
     public Task Pods_reach_the_outside_under_their_nodes_address(bool v6) => lab.RunAsync(async () =>
     {
         foreach (var node in lab.Nodes)
@@ -46,12 +48,13 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
+    [Trait("Tier", "quick")]
     public Task Full_size_packets_bulk_transfers_and_fragments_pass(bool v6) => lab.RunAsync(async () =>
     {
         var mtu = Client.Added!.Json["interfaces"]![1]!["mtu"]!.GetValue<int>();
         foreach (var server in lab.Nodes.Select(lab.ServerOn))
         {
-            await LabWait.UntilAsync(() => Task.FromResult(Client.PingsWhole(server.Ip(v6), mtu)), "a packet of the pods' MTU passes", Expect.Deadline);
+            await LabWait.UntilAsync(() => Task.FromResult(Client.Pings(server.Ip(v6), mtu)), "a packet of the pods' MTU passes", Expect.Deadline);
             await TransferAsync(server.Namespace, server.Ip(v6));
         }
         await TransferAsync(lab.Outside, Addresses.Outside(v6));
@@ -83,7 +86,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
         await Expect.EventuallyAsync("the pod knows the path's MTU", () =>
         {
-            Client.PingsWhole(far, 1400);
+            Client.Pings(far, 1400);
             return Client.Namespace.Ip("route", "get", far);
         }, route => route.Contains("mtu 1300", StringComparison.Ordinal));
     });

@@ -8,6 +8,7 @@ public sealed class ServiceTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
+    [Trait("Tier", "quick")]
     public Task Pods_the_node_and_outside_clients_reach_local_and_remote_endpoints(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
     {
         var node = lab.NodeOf(proxy);

@@ -5,18 +5,37 @@ using Fabric.Lab;
 
 namespace Fabric.KubernetesApi;
 
-/// <summary>The subcommand <c>lab</c>: serves a <see cref="LabApi"/> to a command that can't afford to run one, such as tests in an emulated guest.</summary>
+/// <summary>The subcommands that serve Kubernetes to a command that can't afford to run it, such as tests in a guest.</summary>
 internal static class LabCommandLine
 {
-    public static Command Create()
+    private static readonly Option<string> s_address = new("--address")
     {
-        var address = new Option<string>("--address") { Description = "An address of this machine at which the command reaches the API", Required = true };
+        Description = "An address of this machine at which the command reaches the API", Required = true,
+    };
+
+    private static readonly Argument<string[]> s_command = new("command") { Arity = ArgumentArity.OneOrMore };
+
+    public static Command ApiServer()
+    {
         var services = new Option<string>("--service-cidr") { Description = "As the agents' option", Required = true };
-        var words = new Argument<string[]>("command") { Arity = ArgumentArity.OneOrMore };
         var command = new Command("lab", "Run a command beside an API with Fabric's manifests applied: kube-apiserver if KUBEBUILDER_ASSETS has one. "
-            + "LAB_AGENT_KUBECONFIG and LAB_ADMIN_KUBECONFIG tell the command how to reach it.") { address, services, words };
+            + "LAB_AGENT_KUBECONFIG and LAB_ADMIN_KUBECONFIG tell the command how to reach it.") { s_address, services, s_command };
         command.SetAction((parsed, cancellationToken) =>
-            RunAsync(parsed.GetRequiredValue(address), parsed.GetRequiredValue(services), parsed.GetRequiredValue(words), cancellationToken));
+            RunAsync(parsed.GetRequiredValue(s_address), parsed.GetRequiredValue(services), parsed.GetRequiredValue(s_command), cancellationToken));
+        return command;
+    }
+
+    public static Command ControlPlane()
+    {
+        var command = new Command("control-plane", "Run a command beside a dual-stack control plane for kubelets.") { s_address, s_command };
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var address = parsed.GetRequiredValue(s_address);
+            Console.WriteLine("starting the control plane …");
+            using var cluster = LabKubernetes.StartForNodes(address, LabKubernetes.DualStackPodCidrs, LabKubernetes.DualStackServiceCidrs);
+            await using var relay = new LabRelay(LabNamespace.Current, IPAddress.Parse(address), cluster.Port, cluster.Port);
+            return await RunChildAsync(parsed.GetRequiredValue(s_command), cluster.Variables, cancellationToken);
+        });
         return command;
     }
 
@@ -31,10 +50,15 @@ internal static class LabCommandLine
         var agents = api.Install(Path.Combine(manifests, "fabric.yaml"));
         var tokenFile = Path.ChangeExtension(api.AdminKubeconfig, "token");
         await File.WriteAllTextAsync(tokenFile, api.IssueToken(), cancellationToken);
-        var start = new ProcessStartInfo(command[0], command[1..])
-        {
-            Environment = { ["LAB_AGENT_KUBECONFIG"] = agents, ["LAB_ADMIN_KUBECONFIG"] = api.KubeconfigFor("tests", tokenFile) },
-        };
+        var variables = new Dictionary<string, string> { ["LAB_AGENT_KUBECONFIG"] = agents, ["LAB_ADMIN_KUBECONFIG"] = api.KubeconfigFor("tests", tokenFile) };
+        return await RunChildAsync(command, variables, cancellationToken);
+    }
+
+    private static async Task<int> RunChildAsync(string[] command, IReadOnlyDictionary<string, string> variables, CancellationToken cancellationToken)
+    {
+        var start = new ProcessStartInfo(command[0], command[1..]);
+        foreach (var (name, value) in variables)
+            start.Environment[name] = value;
         using var process = Process.Start(start)!;
         await using (cancellationToken.Register(() => process.Kill(entireProcessTree: true)))
             await process.WaitForExitAsync(CancellationToken.None);

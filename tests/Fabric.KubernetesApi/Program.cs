@@ -12,7 +12,7 @@ var manifests = new Option<string[]>("--load")
 };
 var command = new RootCommand("A Kubernetes API server in memory, for demos and tests. Nothing of it is kept when it ends.")
 {
-    address, port, token, kubeconfig, manifests, LabCommandLine.Create(),
+    address, port, token, kubeconfig, manifests, LabCommandLine.ApiServer(), LabCommandLine.ControlPlane(),
 };
 command.SetAction(async (parsed, cancellationToken) =>
 {

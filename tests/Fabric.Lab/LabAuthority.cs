@@ -12,21 +12,34 @@ public sealed class LabAuthority
 
     private readonly X509Certificate2 _authority;
 
-    /// <param name="folder">Exists; what is issued goes there.</param>
+    /// <param name="folder">Exists; what is issued goes there. If it has an authority already, that one is used.</param>
     public LabAuthority(string folder)
     {
         Folder = folder;
+        var keyFile = Path.Combine(folder, "ca.key");
+        if (File.Exists(keyFile))
+        {
+            _authority = X509Certificate2.CreateFromPemFile(CaFile, keyFile);
+            return;
+        }
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=fabric test authority", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true));
         _authority = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
         File.WriteAllText(CaFile, _authority.ExportCertificatePem());
+        File.WriteAllText(keyFile, key.ExportPkcs8PrivateKeyPem());
     }
 
     public string Folder { get; }
 
     public string CaFile => Path.Combine(Folder, "ca.pem");
+
+    /// <summary>With it a TLS client trusts this authority alone.</summary>
+    public X509ChainPolicy Trust => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { _authority }, RevocationMode = X509RevocationMode.NoCheck,
+    };
 
     /// <summary>Writes <c>name.pem</c> and <c>name.key</c>.</summary>
     /// <param name="name">The common name, in Kubernetes the user.</param>

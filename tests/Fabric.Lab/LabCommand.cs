@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 
 namespace Fabric.Lab;
@@ -5,6 +6,8 @@ namespace Fabric.Lab;
 /// <summary>Runs a program to its end, within a deadline, and gives back what it wrote.</summary>
 public static class LabCommand
 {
+    private const int NoSuchFile = 2; // errno(3)
+
     /// <summary>
     /// The deadline of a command that names none: far above any healthy run, below a test's patience.
     /// </summary>
@@ -36,8 +39,7 @@ public static class LabCommand
             start.Environment[name] = value;
 
         var commandLine = $"{program} {string.Join(' ', arguments)}";
-        using var process = Process.Start(start)
-            ?? throw new LabException(commandLine, -1, "the process did not start");
+        using var process = Start(start, commandLine);
         // Whoever has touched them owns them: the process's end does not close them.
         using var standardOutput = process.StandardOutput;
         using var standardError = process.StandardError;
@@ -63,5 +65,17 @@ public static class LabCommand
         return process.ExitCode == 0
             ? output.Result
             : throw new LabException(commandLine, process.ExitCode, error.Result + output.Result);
+    }
+
+    private static Process Start(ProcessStartInfo start, string commandLine)
+    {
+        try
+        {
+            return Process.Start(start)!;
+        }
+        catch (Win32Exception e) when (e.NativeErrorCode == NoSuchFile)
+        {
+            throw new LabException(commandLine, -1, $"{start.FileName} is not installed, or not in PATH; make install-deps installs all that is needed");
+        }
     }
 }

@@ -15,7 +15,7 @@ public sealed partial class LabContainerd
     public void Import(string archive, string image)
     {
         // Unpacking Fabric's image takes more than a command's default deadline on a busy machine.
-        LabCommand.Run("ctr", CtrArguments("images", "import", "--snapshotter", "native", archive), environment: null, deadline: TimeSpan.FromMinutes(5));
+        LabCommand.Run("ctr", CtrArguments("images", "import", "--snapshotter", LabContainerdFiles.Snapshotter, archive), environment: null, deadline: TimeSpan.FromMinutes(5));
         AwaitImage(image);
     }
 

@@ -25,6 +25,7 @@ public sealed partial class LabContainerd
     internal string MakeCgroup() => LabContainerdRemains.MakeCgroup(Folder);
 
     /// <summary>What is mounted on its host is not on this machine; the kernel leads there (proc_pid_root(5)).</summary>
+    /// <remarks>The link /var/run would lead to this machine's /run.</remarks>
     private string SeenFromHere(string path) =>
-        _host is null ? path : string.Create(CultureInfo.InvariantCulture, $"/proc/{_process!.Id}/root{path}");
+        _host is null ? path : $"/proc/{_process!.Id}/root{path.Replace("/var/run/", "/run/", StringComparison.Ordinal)}";
 }

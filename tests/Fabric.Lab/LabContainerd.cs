@@ -36,7 +36,7 @@ public sealed partial class LabContainerd : IDisposable
         (_network, _host) = (network, host);
         Folder = Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName(Label));
         Directory.CreateDirectory(Folder);
-        File.WriteAllText(ConfigurationFile, LabContainerdFiles.Configuration(Folder, cniBinDir, cniConfDir));
+        File.WriteAllText(ConfigurationFile, LabContainerdFiles.Configuration(Folder, cniBinDir, cniConfDir, hasHost: host is not null));
         var handler = new SocketsHttpHandler { ConnectCallback = async (_, cancellation) => await ConnectAsync(cancellation) };
         _channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
         (_runtime, _images) = (new RuntimeService.RuntimeServiceClient(_channel), new ImageService.ImageServiceClient(_channel));

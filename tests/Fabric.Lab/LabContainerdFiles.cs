@@ -11,17 +11,20 @@ internal static class LabContainerdFiles
 
     private const string Busybox = "/bin/busybox";
 
-    /// <summary>
-    /// Everything that it keeps is in the folder. What a container may not do is left out (AppArmor, oom_score_adj), and so is what a
-    /// file system may not offer: the native snapshotter copies.
-    /// </summary>
-    internal static string Configuration(string folder, string cniBinDir, string cniConfDir) => $$"""
+    private static readonly Lazy<string> s_snapshotter = new(ChooseSnapshotter);
+
+    /// <summary>The snapshotter native copies the whole image for each container, so it is used only where overlayfs can't be.</summary>
+    internal static string Snapshotter => s_snapshotter.Value;
+
+    /// <summary>Everything that it keeps is in the folder. What a container may not do is left out (AppArmor, oom_score_adj).</summary>
+    /// <param name="hasHost">Whether it has a /run of its own. The pods' namespaces are there then, as on users' nodes.</param>
+    internal static string Configuration(string folder, string cniBinDir, string cniConfDir, bool hasHost) => $$"""
         version = 2
         root = "{{folder}}/root"
         state = "{{folder}}/state"
         disabled_plugins = [
           "io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.btrfs",
-          "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.overlayfs", "io.containerd.snapshotter.v1.zfs",
+          "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.zfs",
           "io.containerd.tracing.processor.v1.otlp", "io.containerd.internal.v1.tracing",
         ]
         [grpc]
@@ -33,9 +36,9 @@ internal static class LabContainerdFiles
           disable_apparmor = true
           disable_tcp_service = true
           restrict_oom_score_adj = true
-          netns_mounts_under_state_dir = true
+          netns_mounts_under_state_dir = {{(hasHost ? "false" : "true")}}
           [plugins."io.containerd.grpc.v1.cri".containerd]
-            snapshotter = "native"
+            snapshotter = "{{Snapshotter}}"
             default_runtime_name = "runc"
             [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
               runtime_type = "io.containerd.runc.v2"
@@ -50,35 +53,45 @@ internal static class LabContainerdFiles
 
     /// <summary>Writes an image with one program, which sleeps.</summary>
     internal static void WritePauseImage(string file) =>
-        WriteImage(file, PauseImage, """{"Entrypoint":["/busybox","sleep","infinity"]}""", ("busybox", File.ReadAllBytes(Busybox)));
+        WriteImage(file, PauseImage, """{"Entrypoint":["/busybox","sleep","infinity"]}""", ("busybox", File.OpenRead(Busybox)));
 
-    /// <summary>Writes an image of one layer as <c>docker save</c> does.</summary>
+    /// <summary>Writes an image of one layer as <c>docker save</c> does. It closes the files' streams.</summary>
     /// <param name="settings">The member <c>config</c> of its configuration.</param>
-    internal static void WriteImage(string file, string name, string settings, params (string Name, byte[] Content)[] files)
+    internal static void WriteImage(string file, string name, string settings, params (string Name, Stream Content)[] files)
     {
-        using var layer = new MemoryStream();
+        // Not in memory, whose pages are expensive in a guest.
+        using var layer = File.Create($"{file}.layer", 1 << 20, FileOptions.DeleteOnClose);
         Write(layer, files);
-        var digest = Convert.ToHexStringLower(SHA256.HashData(layer.ToArray()));
+        layer.Position = 0;
+        var digest = Convert.ToHexStringLower(SHA256.HashData(layer));
+        layer.Position = 0;
         var configuration = $$$"""
             {"architecture":"amd64","os":"linux","config":{{{settings}}},
             "rootfs":{"type":"layers","diff_ids":["sha256:{{{digest}}}"]}}
             """;
         var manifest = $$"""[{"Config":"config.json","RepoTags":["{{name}}"],"Layers":["layer.tar"]}]""";
         using var image = File.Create(file);
-        Write(image, ("layer.tar", layer.ToArray()),
-            ("config.json", Encoding.UTF8.GetBytes(configuration)), ("manifest.json", Encoding.UTF8.GetBytes(manifest)));
+        Write(image, ("layer.tar", layer),
+            ("config.json", new MemoryStream(Encoding.UTF8.GetBytes(configuration))), ("manifest.json", new MemoryStream(Encoding.UTF8.GetBytes(manifest))));
     }
 
-    private static void Write(Stream archive, params (string Name, byte[] Content)[] files)
+    private static string ChooseSnapshotter() => LabCommand.Run("unshare", "--mount", "sh", "-c", """
+        folder=$(mktemp -d) && cd "$folder" && mkdir lower upper work root || exit 1
+        if mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root; then umount root; echo overlayfs; else echo native; fi
+        rm -r "$folder"
+        """).Trim();
+
+    private static void Write(Stream archive, params (string Name, Stream Content)[] files)
     {
         using var writer = new TarWriter(archive, TarEntryFormat.Ustar, leaveOpen: true);
         foreach (var (name, content) in files)
         {
             writer.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, name)
             {
-                DataStream = new MemoryStream(content),
+                DataStream = content,
                 Mode = UnixFileMode.UserRead | UnixFileMode.UserExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute,
             });
+            content.Dispose();
         }
     }
 }

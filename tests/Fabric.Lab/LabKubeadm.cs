@@ -19,7 +19,7 @@ public static class LabKubeadm
         var proxy = Path.Combine(LabKubernetes.Assets, "kube-proxy");
         var libraries = LabCommand.Run("ldd", Nft).Split([' ', '\t', '\n']).Where(word => word.StartsWith('/'));
         LabContainerdFiles.WriteImage(archive, image, """{"Env":["PATH=/usr/sbin"]}""",
-            [("usr/local/bin/kube-proxy", File.ReadAllBytes(proxy)), .. libraries.Append(Nft).Select(file => (file[1..], File.ReadAllBytes(file)))]);
+            [("usr/local/bin/kube-proxy", File.OpenRead(proxy)), .. libraries.Append(Nft).Select(file => (file[1..], (Stream)File.OpenRead(file)))]);
         runtime.Import(archive, image);
         File.Delete(archive);
     }
@@ -38,7 +38,7 @@ public static class LabKubeadm
             kind: ClusterConfiguration
             kubernetesVersion: {{Version}}
             imageRepository: localhost
-            networking: {podSubnet: {{clusterCidr}}}
+            networking: {podSubnet: "{{clusterCidr}}"}
             ---
             apiVersion: kubeproxy.config.k8s.io/v1alpha1
             kind: KubeProxyConfiguration

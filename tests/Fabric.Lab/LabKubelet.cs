@@ -54,7 +54,8 @@ public sealed class LabKubelet : IDisposable
         [
             .. runtime.Enter, "sh", "-ec", Script, "sh",
             $"{Programs}/kubelet", "--config=/var/lib/kubelet/config.yaml", "--kubeconfig=/var/lib/kubelet/kubeconfig",
-            $"--container-runtime-endpoint=unix://{runtime.Socket}", $"--hostname-override={node.Name}", $"--node-ip={node.Address}",
+            $"--container-runtime-endpoint=unix://{runtime.Socket}", $"--hostname-override={node.Name}",
+            node is LabNode { AddressV6: { } second } ? $"--node-ip={node.Address},{second}" : $"--node-ip={node.Address}",
         ];
         var process = Process.Start(command[0], command[1..]);
         File.WriteAllText(Path.Combine(runtime.Folder, "kubelet.pid"), process.Id.ToString(CultureInfo.InvariantCulture));

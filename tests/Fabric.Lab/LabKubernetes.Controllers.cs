@@ -7,6 +7,10 @@ public sealed partial class LabKubernetes
     /// <summary>That of the Service <c>kubernetes</c>, at which pods ask for the API.</summary>
     public const string ServiceAddress = "10.96.0.1";
 
+    public const string DualStackPodCidrs = "10.244.0.0/16,fd00:244::/56", DualStackServiceCidrs = "10.96.0.0/16,fd00:96::/112";
+
+    private const string FolderVariable = "LAB_CONTROL_PLANE_FOLDER", UrlVariable = "LAB_CONTROL_PLANE_URL";
+
     private readonly bool _hasControllers;
     private Process? _controllers;
     private Process? _scheduler;
@@ -34,8 +38,16 @@ public sealed partial class LabKubernetes
             Path.Combine(Assets, "kube-scheduler"), $"--kubeconfig={made.KubeconfigFor("system:kube-scheduler", isLocal: true)}",
             "--leader-elect=false", "--secure-port=0",
         ]);
+        made.PublishEndpoint(at);
         return made;
     }
+
+    /// <summary>The variables with which <see cref="Inherited"/> finds this one in a child process, or in a guest.</summary>
+    public IReadOnlyDictionary<string, string> Variables => new Dictionary<string, string> { [FolderVariable] = Folder, [UrlVariable] = Url };
+
+    /// <summary>The control plane that scripts/test-kernel.sh runs outside this guest; null if there is none.</summary>
+    public static LabKubernetes? Inherited() => Environment.GetEnvironmentVariable(FolderVariable) is { } folder
+        ? new LabKubernetes(folder, new Uri(Environment.GetEnvironmentVariable(UrlVariable)!)) : null;
 
     // For kubectl exec and logs, which the API server passes on to the node's kubelet.
     private string[] ForKubelets()
@@ -43,6 +55,16 @@ public sealed partial class LabKubernetes
         var (certificate, key) = _authority.Issue("kube-apiserver-kubelet-client", "system:masters");
         return [$"--kubelet-client-certificate={certificate}", $"--kubelet-client-key={key}", "--kubelet-preferred-address-types=InternalIP"];
     }
+
+    /// <summary>The API server does not publish its own endpoint, because nodes reach it through a relay.</summary>
+    private void PublishEndpoint(string at) => Apply($$$"""
+        apiVersion: discovery.k8s.io/v1
+        kind: EndpointSlice
+        metadata: {name: kubernetes, namespace: default, labels: {kubernetes.io/service-name: kubernetes}}
+        addressType: IPv4
+        endpoints: [{addresses: [{{{at}}}], conditions: {ready: true}}]
+        ports: [{name: https, port: {{{Port}}}}]
+        """);
 
     private void EndControllers()
     {

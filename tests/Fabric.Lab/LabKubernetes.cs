@@ -18,6 +18,7 @@ public sealed partial class LabKubernetes : IDisposable
     private readonly IDisposable _cleanup;
     private readonly string _serviceCidrs;
     private readonly ReservedPort[] _ports = [new(), new(), new()];
+    private readonly bool _isRemote;
     private readonly int _etcdPort;
     private readonly int _etcdPeerPort;
     private Process? _etcd;
@@ -39,6 +40,18 @@ public sealed partial class LabKubernetes : IDisposable
         File.WriteAllText(ServiceAccountKey, key.ExportPkcs8PrivateKeyPem());
         Url = string.Create(CultureInfo.InvariantCulture, $"https://{alsoAt ?? "127.0.0.1"}:{Port}");
         AdminKubeconfig = KubeconfigFor("admin", "system:masters", isLocal: true);
+    }
+
+    /// <summary>A client of another process's, which it neither starts nor ends.</summary>
+    private LabKubernetes(string folder, Uri url)
+    {
+        (Port, Url, _serviceCidrs, _isRemote) = (url.Port, url.GetLeftPart(UriPartial.Authority), "", true);
+        Folder = Directory.CreateDirectory(Path.Combine(Path.GetTempPath(), LabCleanup.UniqueName("kubernetes"))).FullName;
+        _cleanup = LabCleanup.Register(Remove);
+        foreach (var file in Directory.GetFiles(folder, "ca.*"))
+            File.Copy(file, Path.Combine(Folder, Path.GetFileName(file)));
+        _authority = new LabAuthority(Folder);
+        AdminKubeconfig = KubeconfigFor("admin", "system:masters");
     }
 
     /// <summary>The reason to skip a test that needs it, or null.</summary>
@@ -67,7 +80,7 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>The path of a kubeconfig for a user who may do everything.</summary>
     public string AdminKubeconfig { get; }
 
-    private string Local => string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
+    private string Local => _isRemote ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
 
     private string ServiceAccountKey => Path.Combine(Folder, "service-account.key");
 
@@ -207,12 +220,26 @@ public sealed partial class LabKubernetes : IDisposable
     private JsonDocument Etcd(string call, string body)
     {
         var url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}/v3/{call}");
-        return JsonDocument.Parse(LabCommand.Run("curl", "-sS", "--fail", "-d", body, url));
+        return JsonDocument.Parse(Send(new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(body) }));
     }
 
     /// <summary>One request as the admin. Polling with kubectl would take more processor time than the server's start.</summary>
-    private string Get(string path) =>
-        LabCommand.Run("curl", "-sS", "--fail-with-body", "--noproxy", "*", "--cacert", CaFile, "-H", $"Authorization: Bearer {AdminToken}", Local + path);
+    private string Get(string path) => Send(new HttpRequestMessage(HttpMethod.Get, Local + path) { Headers = { Authorization = new("Bearer", AdminToken) } });
+
+    private string Send(HttpRequestMessage request)
+    {
+        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = _authority.Trust } });
+        try
+        {
+            using var response = client.Send(request);
+            var body = new StreamReader(response.Content.ReadAsStream()).ReadToEnd();
+            return response.IsSuccessStatusCode ? body : throw new LabException($"{request.Method} {request.RequestUri}", (int)response.StatusCode, body);
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        {
+            throw new LabException($"{request.Method} {request.RequestUri}", 0, e.Message);
+        }
+    }
 
     private void AwaitReady()
     {

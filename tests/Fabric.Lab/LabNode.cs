@@ -76,22 +76,7 @@ public sealed class LabNode : ILabNode
     /// One ICMP echo at a time until one is answered. The first packets to a new peer are lost to ARP.
     /// </summary>
     public void WaitUntilReaches(IPAddress address, TimeSpan? deadline = null) =>
-        LabWait.Until(() => Pings(Namespace, address), $"{Name} reaches {address}", deadline);
-
-    /// <summary>True if one ICMP echo request sent from the namespace is answered within a second.</summary>
-    public static bool Pings(LabNamespace from, IPAddress address)
-    {
-        try
-        {
-            from.Run("ping", "-c", "1", "-W", "1", "-n", address.ToString());
-            return true;
-        }
-        catch (LabException exception) when (exception.ExitCode is 1)
-        {
-            // ping(8): 1 means no answer; anything else is an error of ours.
-            return false;
-        }
-    }
+        LabWait.Until(() => Namespace.Pings($"{address}"), $"{Name} reaches {address}", deadline);
 
     private void AddUnderlayBridge()
     {

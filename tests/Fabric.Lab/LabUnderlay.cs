@@ -84,6 +84,13 @@ public sealed class LabUnderlay : IDisposable
         Datapath.PrepareSender(LabNamespace.Current, Outside);
     }
 
+    /// <summary>Makes a NIC of this process's namespace a port of the wire, so that the machines behind it are neighbors of the nodes.</summary>
+    public void TakeNic(string nic)
+    {
+        LabCommand.Run("ip", "link", "set", nic, "netns", Namespace.Name);
+        Namespace.Ip("link", "set", nic, "master", Bridge, "up");
+    }
+
     /// <summary>Deletes the wire, with the way to it from outside. The nodes stay.</summary>
     public void Dispose()
     {

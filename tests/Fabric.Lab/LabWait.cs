@@ -8,10 +8,6 @@ public static class LabWait
     /// <summary>The deadline of a wait that names none.</summary>
     public static readonly TimeSpan DefaultDeadline = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan s_shortest = TimeSpan.FromMilliseconds(5);
-
-    private static readonly TimeSpan s_longest = TimeSpan.FromMilliseconds(100);
-
     /// <summary>
     /// Blocks the calling thread until <paramref name="condition"/> holds; throws <see cref="LabException"/> naming
     /// <paramref name="what"/> when it still does not at the deadline.
@@ -29,26 +25,22 @@ public static class LabWait
         TimeSpan? deadline = null,
         CancellationToken cancellation = default)
     {
-        using var expiry = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        expiry.CancelAfter(deadline ?? DefaultDeadline);
         var began = Stopwatch.GetTimestamp();
-        using var ticks = new PeriodicTimer(s_shortest);
-        try
+        while (true)
         {
-            while (!await condition())
-            {
-                ticks.Period = PauseAfter(Stopwatch.GetElapsedTime(began));
-                await ticks.WaitForNextTickAsync(expiry.Token);
-            }
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            throw new LabException($"waiting until {what}", 0, "the deadline passed");
+            var (asked, waited) = (Stopwatch.GetTimestamp(), Stopwatch.GetElapsedTime(began));
+            if (await condition())
+                return;
+            // Only a check that began after the deadline counts: a busy machine may have held up the one before.
+            if (waited > (deadline ?? DefaultDeadline))
+                throw new LabException($"waiting until {what}", 0, "the deadline passed");
+            using var pause = new PeriodicTimer(PauseAfter(waited, Stopwatch.GetElapsedTime(asked)));
+            await pause.WaitForNextTickAsync(cancellation);
         }
     }
 
-    /// <summary>
-    /// To look often makes what is waited for later: many conditions start a process or read a whole journal. This costs a wait at most an eighth of its time.
-    /// </summary>
-    private static TimeSpan PauseAfter(TimeSpan waited) => waited / 8 < s_shortest ? s_shortest : waited / 8 > s_longest ? s_longest : waited / 8;
+    /// <summary>Many conditions start a process or read a whole journal, so frequent checks delay what is waited for.</summary>
+    /// <returns>An eighth of the time so far, up to 100 ms. After an expensive check it is twice what that took, up to a second.</returns>
+    private static TimeSpan PauseAfter(TimeSpan waited, TimeSpan lastCheck) =>
+        TimeSpan.FromMilliseconds(Math.Max(Math.Clamp(waited.TotalMilliseconds / 8, 5, 100), Math.Min(2 * lastCheck.TotalMilliseconds, 1_000)));
 }

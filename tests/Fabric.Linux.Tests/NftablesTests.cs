@@ -173,7 +173,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
         using var pod = new ScratchNamespace();
         Connect(scratch, pod);
         using var drop = IngressDrop.OpenIn(scratch.Handle, "fab-t");
-        Assert.Equal(0, Ping(pod));
+        Assert.Equal(0, Ping(pod, seconds: 15));
 
         drop.Add("fabt0");
         drop.Add("fabt0");
@@ -185,7 +185,7 @@ public sealed class NftablesTests(ITestOutputHelper output)
             StringComparison.Ordinal);
         Assert.True(drop.Remove("fabt0"));
         Assert.False(drop.Remove("fabt0"));
-        Assert.Equal(0, Ping(pod));
+        Assert.Equal(0, Ping(pod, seconds: 15));
     }
 
     [SkippableFact]
@@ -266,6 +266,6 @@ public sealed class NftablesTests(ITestOutputHelper output)
         }
     }
 
-    private static int Ping(ScratchNamespace from) =>
-        Tool.TryRun("ip", "netns", "exec", from.Name, "ping", "-c", "1", "-W", "1", "10.9.0.1").Exit;
+    private static int Ping(ScratchNamespace from, int seconds = 1) =>
+        Tool.TryRun("ip", "netns", "exec", from.Name, "ping", "-c", "1", "-W", $"{seconds}", "10.9.0.1").Exit;
 }

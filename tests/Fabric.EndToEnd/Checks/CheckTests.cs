@@ -33,7 +33,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
     public Task A_cluster_is_checked_before_and_after_the_installation_and_before_an_upgrade() => lab.TestAsync(async () =>
     {
         _manual = new Manual(lab.Cluster);
-        lab.Cluster.Kubectl("wait", "--for=create", "node/node1", "node/node2", "--timeout=60s");
+        lab.WaitForNodeObjects();
         _manual.Shell($$"""
             cat >values.yaml <<END
             image: {repository: registry.example/fabric, tag: 0.1.0}

@@ -49,7 +49,7 @@ public abstract class EgressAgentTests(OutsideServerLab lab)
         // Within the cluster nothing changes.
         using (var server = LabTraffic.Serve(far.Namespace, OutsideServerLab.Port, "far"))
             Assert.Equal($"far {near.Address}", await LabTraffic.AskAsync(near.Namespace, far.Address, OutsideServerLab.Port));
-        Assert.True(near.Pings(lab.Second.Lab.Address.ToString()));
+        near.MustPing(lab.Second.Lab.Address.ToString());
 
         Assert.Contains($"where it leaves the cluster with the source address {Address4} of EgressAddress billing", await TraceAsync(near), StringComparison.Ordinal);
 

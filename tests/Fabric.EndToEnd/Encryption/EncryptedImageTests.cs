@@ -6,7 +6,7 @@ namespace Fabric.EndToEnd;
 
 public sealed class EncryptedImageLab : EndToEndLab
 {
-    public EncryptedImageLab() : base(1, ("lease-duration", "60s"), ("log-level", "information")) => HasIpv6Underlay = true;
+    public EncryptedImageLab() : base(1, [("lease-duration", "60s"), .. EncryptedNodes.Options]) => HasIpv6Underlay = true;
 
     protected override string? Missing => base.Missing ?? EncryptedNodes.Missing ?? ImageLab.MissingImage ?? LabContainerd.Missing;
 
@@ -20,7 +20,7 @@ public sealed class EncryptedImageTests(EncryptedImageLab lab) : IClassFixture<E
 {
     private static readonly string[] s_plain = ["--lease-duration", "60s", "--remoting-address", "off"];
 
-    private static readonly string[] s_strict = [.. s_plain, "--encryption", "wireguard", "--encryption-strict", "on"];
+    private static readonly string[] s_strict = [.. s_plain, "--encryption", "wireguard", "--encryption-strict", "on", "--encryption-strict-delay", "8s"];
 
     [SkippableFact]
     public Task A_new_container_switches_it_on_for_running_pods_and_the_next_keeps_the_key() => lab.TestAsync(async () =>
@@ -47,7 +47,7 @@ public sealed class EncryptedImageTests(EncryptedImageLab lab) : IClassFixture<E
             {
                 await agent.StartAsync(agent.Image, s_strict);
                 Assert.Contains($"encryption: strict, public key {key}\n", agent.Fabric("mesh"), StringComparison.Ordinal);
-                Assert.True(own.PingsWhole(other.Address, DualStackMtu));
+                own.MustPing(other.Address, packetBytes: DualStackMtu);
                 await traffic.MustHaveLostNothingAsync();
                 traffic.MustHaveLeakedNothing();
             }

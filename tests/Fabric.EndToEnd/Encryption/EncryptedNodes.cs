@@ -10,10 +10,13 @@ internal static class EncryptedNodes
     /// <summary>A node with an IPv6 address reserves 70 bytes for VXLAN, and 92 for WireGuard with its padding.</summary>
     public const int DualStackMtu = 1338;
 
-    /// <summary>An unused key is deleted after three minutes.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(7);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
-    public static string? Missing => LabDatapath.Default.IsKernel ? null : "needs the kernel datapath: scripts/test-kernel.sh runs it";
+    /// <summary>The simulation covers the default durations.</summary>
+    public static (string Name, string Value)[] Options { get; } =
+        [("encryption-strict-delay", "8s"), ("wireguard-key-overlap", "15s"), ("log-level", "information")];
+
+    public static string? Missing => LabDatapath.Default.IsKernel ? null : "needs the kernel datapath: make test FEATURE=encryption runs it";
 
     public static void SetMode(EndToEndNode node, EncryptionMode mode) => (node.Options["encryption"], node.Options["encryption-strict"]) =
         (mode == EncryptionMode.Off ? "off" : "wireguard", mode == EncryptionMode.Strict ? "on" : "off");

@@ -22,7 +22,10 @@ public sealed class EncryptedOverlayTests
         var fired = new SortedSet<string>(StringComparer.Ordinal);
         LabWait.Until(() => prometheus.Query("fabric_encryption_healthy == 1").Count == 2 && !Firing().Any(), "all is quiet", EncryptedNodes.Timeout);
 
+        // A running agent may restore the rules before the packet is sent.
+        lab.Second.Agent!.Pause();
         lab.Second.Namespace.Run("bash", "-c", $"ip rule delete priority 6413; nft delete table inet fabric-encryption; echo >/dev/udp/{lab.First.Lab.Address}/4789");
+        lab.Second.Agent.Resume();
         MustFire("FabricEncryptionInterrupted", "FabricPlaintextRefused");
         using (Pod one = await lab.First.AddPodAsync(), other = await lab.Second.AddPodAsync())
         using (RunningPing.Start(one.Namespace, other.Address, "0.2"))
@@ -98,7 +101,7 @@ public sealed class EncryptedOverlayTests
 
         using var encrypted = await MarkedTraffic.StartAsync(lab.Underlay, one, (other, other.Address));
         Assert.All([one, other], pod => AwaitMtu(pod, mtu));
-        Assert.True(one.PingsWhole(other.Address, mtu));
+        one.MustPing(other.Address, packetBytes: mtu);
         MarkedTraffic.Ping(other.Namespace, one.Address);
         await running.MustKeepConnectionsAsync();
         await encrypted.MustHaveLostNothingAsync();
@@ -106,14 +109,31 @@ public sealed class EncryptedOverlayTests
         Assert.Equal(0, encrypted.Capture.Count("ip[6:2] & 0x3fff != 0 or ip6[6] == 44").Packets);
         Assert.True(running.IsMarkerSeen);
 
-        // The reverse path filter of firewalld, which is on by default for IPv6.
-        AddFirewall(lab.Second, "prerouting", "fib saddr . mark . iif oif missing drop");
-        await AwaitConditionAsync(lab.Second, "exempt fabric-wg* from its reverse path filter");
-        Assert.False(one.Pings(other.Address));
+        await MustReportAReversePathFilterAsync(lab.Second, one, other);
+    }
+
+    /// <summary>The filter of firewalld, which is on by default for IPv6.</summary>
+    /// <remarks>Newer kernels look the path up with the packet's protocol. For GRE, which has no port, that finds WireGuard, and nothing is dropped.</remarks>
+    private static async Task MustReportAReversePathFilterAsync(EndToEndNode node, Pod from, Pod to)
+    {
+        const string Remedy = "exempt fabric-wg* from its reverse path filter";
+        AddFirewall(node, "prerouting", "fib saddr . mark . iif oif missing iifname \"fabric-wg*\" counter drop");
+        LabWait.Until(() => from.Pings(to.Address) || HasDropped(), "the filter has seen a packet", EncryptedNodes.Timeout);
+        if (!HasDropped())
+        {
+            Assert.Equal("gre", node.Options["overlay"]);
+            Assert.DoesNotContain((await NodeAdmin.StatusAsync(node)).Conditions, condition => condition.Contains(Remedy, StringComparison.Ordinal));
+            // What the filter does with the other overlays, and on older kernels.
+            AddFirewall(node, "prerouting", "iifname \"fabric-wg*\" drop");
+        }
+        await AwaitConditionAsync(node, Remedy);
+        Assert.False(from.Pings(to.Address));
+
+        bool HasDropped() => !node.Namespace.Run("nft", "list table inet fab-t").Contains("counter packets 0 ", StringComparison.Ordinal);
     }
 
     /// <summary>The default route leads through a NIC that reaches no other node.</summary>
-    private sealed class TwoNicLab(params (string, string)[] options) : EndToEndLab(2, [("lease-duration", "60s"), ("log-level", "information"), .. options])
+    private sealed class TwoNicLab(params (string, string)[] options) : EndToEndLab(2, [("lease-duration", "60s"), .. Options, .. options])
     {
         protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
 

@@ -5,7 +5,7 @@ using static Fabric.EndToEnd.RackLab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class StrictEncryptionLab() : RackLab(("encryption", "wireguard"), ("encryption-strict", "on"), ("log-level", "information"))
+public sealed class StrictEncryptionLab() : RackLab([("encryption", "wireguard"), ("encryption-strict", "on"), .. Options])
 {
     protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
 }

@@ -9,7 +9,7 @@ using static Fabric.EndToEnd.RackLab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class EncryptionLab() : RackLab(("routing-mode", "hybrid"), ("log-level", "information"))
+public sealed class EncryptionLab() : RackLab([("routing-mode", "hybrid"), .. Options])
 {
     protected override string? Missing => base.Missing ?? EncryptedNodes.Missing;
 }
@@ -76,8 +76,8 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
         foreach (var isV6 in s_families)
         {
             var (address, answer) = (AddressOf(far, isV6), $"pod3 {AddressOf(Own, isV6)}");
-            Assert.True(Own.PingsWhole(address, DualStackMtu));
-            Assert.False(Own.PingsWhole(address, DualStackMtu + 1));
+            Own.MustPing(address, packetBytes: DualStackMtu);
+            Assert.False(Own.Pings(address, DualStackMtu + 1));
             Assert.Equal(answer, await LabTraffic.AskDatagramAsync(Own.Namespace, address, ServerPort, bytes: 4_000));
             Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(Own.Namespace, address, 9));
             Assert.NotNull(await LabTraffic.AskAsync(lab.First.Namespace, address, ServerPort));
@@ -93,7 +93,7 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
     {
         await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.CreateNetwork}?network=blue&subnet=10.9.0.0/16");
         using Pod one = await lab.First.AddPodAsync("blue"), other = await lab.Second.AddPodAsync("blue");
-        LabWait.Until(() => one.PingsWhole(other.Address, DualStackMtu), "the pods of a virtual network talk", Long);
+        LabWait.Until(() => one.Pings(other.Address, DualStackMtu), "the pods of a virtual network talk", Long);
         await Task.WhenAll(one.DelAsync(), other.DelAsync());
     }
 

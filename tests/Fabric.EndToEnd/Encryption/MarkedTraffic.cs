@@ -24,15 +24,18 @@ internal sealed class MarkedTraffic : IDisposable
         StartAsync(lab.Racks[0], lab.Pods[0], lab.Pods.Skip(1).SelectMany(pod => new[] { (pod, pod.Address), (pod, pod.AddressV6) }));
 
     /// <param name="targets">Each is a pod with one of its addresses.</param>
-    public static async Task<MarkedTraffic> StartAsync(LabUnderlay underlay, Pod from, params IEnumerable<(Pod Pod, string Address)> targets)
+    public static Task<MarkedTraffic> StartAsync(LabUnderlay underlay, Pod from, params IEnumerable<(Pod Pod, string Address)> targets) =>
+        StartAsync(underlay, from.Namespace, targets.Select(target => (target.Pod.Namespace, target.Address)));
+
+    public static async Task<MarkedTraffic> StartAsync(LabUnderlay underlay, LabNamespace from, IEnumerable<(LabNamespace Pod, string Address)> targets)
     {
         var traffic = new MarkedTraffic(await PacketCapture.StartAsync(underlay.Namespace, LabUnderlay.Device, WholeFrame));
         try
         {
             foreach (var (pod, address) in targets)
             {
-                traffic._pings.Add(RunningPing.Start(from.Namespace, address, "0.2", Convert.ToHexString(s_marker)));
-                traffic._connections.Add(await OpenConnection.OpenAsync(from.Namespace, pod.Namespace, address, 0));
+                traffic._pings.Add(RunningPing.Start(from, address, "0.2", Convert.ToHexString(s_marker)));
+                traffic._connections.Add(await OpenConnection.OpenAsync(from, pod, address, 0));
             }
             return traffic;
         }

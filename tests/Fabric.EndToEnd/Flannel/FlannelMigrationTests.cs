@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -101,7 +100,7 @@ public sealed class FlannelMigrationTests(HelmLab lab) : IClassFixture<HelmLab>
         {
             foreach (var to in pods.Where(pod => pod != from).Select(pod => pod.Addresses[0]))
             {
-                LabWait.Until(() => LabNode.Pings(from.Network!, IPAddress.Parse(to)), $"{from.Name} reaches {to}", Long);
+                LabWait.Until(() => from.Network!.Pings(to), $"{from.Name} reaches {to}", Long);
                 from.Network!.Run("ping", "-c", "1", "-w", "20", "-s", "4000", to);
             }
         }

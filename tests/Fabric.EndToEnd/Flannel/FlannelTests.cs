@@ -1,4 +1,3 @@
-using System.Net;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 
@@ -72,8 +71,8 @@ public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
     {
         foreach (var (own, theirs) in ((string, string)[])[(pod.Address, machine.Address), (pod.AddressV6, machine.AddressV6)])
         {
-            await LabWait.UntilAsync(() => Task.FromResult(pod.PingsWhole(theirs, Mtu)), $"{theirs} answers a full-size packet", Long);
-            Assert.True(LabNode.Pings(machine.Pod, IPAddress.Parse(own)));
+            await LabWait.UntilAsync(() => Task.FromResult(pod.Pings(theirs, Mtu)), $"{theirs} answers a full-size packet", Long);
+            machine.Pod.MustPing(own);
             machine.Pod.Run("ping", "-c", "1", "-w", "20", "-s", "4000", own);
         }
     }

@@ -12,21 +12,6 @@ public sealed class GuideLab : KubeletServiceLab
 
     internal Manual Manual => _manual ??= Prepare();
 
-    /// <summary>The ready pods whose names begin so, once there are that many.</summary>
-    internal async Task<IReadOnlyList<LabSandbox>> RunningAsync(string prefix, int count = 1)
-    {
-        var pods = new List<LabSandbox>();
-        await LabWait.UntilAsync(async () =>
-        {
-            pods.Clear();
-            foreach (var runtime in Kubelets.Select(kubelet => kubelet.Runtime))
-                pods.AddRange(await Task.WhenAll((await runtime.PodsAsync()).Select(runtime.PodAsync)));
-            pods.RemoveAll(pod => !pod.IsReady || !pod.Name.StartsWith(prefix, StringComparison.Ordinal));
-            return pods.Count == count;
-        }, $"{count} pods {prefix} run", TimeSpan.FromMinutes(2));
-        return pods;
-    }
-
     protected override void Load(LabContainerd runtime)
     {
         base.Load(runtime);

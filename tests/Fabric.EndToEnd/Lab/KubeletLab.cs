@@ -42,6 +42,8 @@ public class KubeletLab : IAsyncLifetime
 
     protected virtual string? ServiceCidrs => null;
 
+    protected virtual bool HasIpv6Underlay => false;
+
     /// <summary>The reason to skip its tests, or null.</summary>
     protected virtual string? Missing => LabRequirements.Missing ?? LabKubernetes.MissingForNodes ?? LabContainerd.Missing
         ?? ImageLab.MissingImage ?? LabKubeProxy.Missing(KubeProxyMode.Nftables);
@@ -50,11 +52,19 @@ public class KubeletLab : IAsyncLifetime
     {
         if (Missing is not null)
             return Task.CompletedTask;
-        var underlay = _underlay = Keep(LabUnderlay.Create());
-        underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
+        var underlay = _underlay = Keep(LabUnderlay.Create(ipv6: HasIpv6Underlay));
         underlay.ConnectOutside(OutsideAddress);
-        _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
-        _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
+        if (LabKubernetes.Inherited() is { } outsideOfGuest)
+        {
+            _cluster = Keep(outsideOfGuest);
+            underlay.TakeNic("eth0");
+        }
+        else
+        {
+            underlay.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
+            _cluster = Keep(LabKubernetes.StartForNodes(ServerAddress, PodCidrs, ServiceCidrs));
+            _relay = new LabRelay(underlay.Namespace, IPAddress.Parse(ServerAddress), _cluster.Port, _cluster.Port);
+        }
         for (var i = 0; i < 2; i++)
             AddNode();
         return Task.CompletedTask;
@@ -106,6 +116,9 @@ public class KubeletLab : IAsyncLifetime
         _kubelets.Add(kubelet);
     }
 
+    /// <summary>One by one, because kubectl does not wait for the creation of several objects.</summary>
+    public void WaitForNodeObjects() => _nodes.ForEach(node => Cluster.Kubectl("wait", "--for=create", $"node/{node.Name}", "--timeout=120s"));
+
     /// <summary>Waits until every node has a ready agent of the newest template.</summary>
     public void WaitForAgents() => Cluster.Kubectl("rollout", "status", "--namespace=fabric-system", Agent, "--timeout=180s");
 
@@ -124,6 +137,21 @@ public class KubeletLab : IAsyncLifetime
             pods.AddRange(names.Select(n => there.Single(
                 p => p is { Namespace: "default", IsReady: true } && p.Name.StartsWith($"{n}-", StringComparison.Ordinal))));
         }
+        return pods;
+    }
+
+    /// <summary>The ready pods whose names begin so, once there are that many.</summary>
+    internal async Task<IReadOnlyList<LabSandbox>> RunningAsync(string prefix, int count = 1)
+    {
+        var pods = new List<LabSandbox>();
+        await LabWait.UntilAsync(async () =>
+        {
+            pods.Clear();
+            foreach (var runtime in Kubelets.Select(kubelet => kubelet.Runtime))
+                pods.AddRange(await Task.WhenAll((await runtime.PodsAsync()).Select(runtime.PodAsync)));
+            pods.RemoveAll(pod => !pod.IsReady || !pod.Name.StartsWith(prefix, StringComparison.Ordinal));
+            return pods.Count == count;
+        }, $"{count} pods {prefix} run", TimeSpan.FromMinutes(2));
         return pods;
     }
 

@@ -20,8 +20,9 @@ public sealed partial class Manual
         _folder = Path.Combine(cluster.Folder, "checkout");
         Directory.CreateDirectory(_folder);
         LabCommand.Run("cp", "-r", Path.Combine(LabCheckout.Root, "k8s"), Path.Combine(LabCheckout.Root, "charts"), _folder);
-        // The one option that a user would set for these nodes.
-        foreach (var file in Directory.GetFiles(Path.Combine(_folder, "k8s")).Append(Path.Combine(_folder, "charts", "fabric", "values.yaml")))
+        // The one option that a user would set for nodes without the kernel datapath.
+        string[] defaults = [.. Directory.GetFiles(Path.Combine(_folder, "k8s")), Path.Combine(_folder, "charts", "fabric", "values.yaml")];
+        foreach (var file in LabDatapath.Default.IsKernel ? [] : defaults)
             File.WriteAllText(file, PodCidrSource().Replace(File.ReadAllText(file), $"${{indent}}datapath-type: {LabDatapath.Default.Type}\n$0"));
         _environment = new Dictionary<string, string>
         {
@@ -43,6 +44,7 @@ public sealed partial class Manual
     /// <param name="node">The node that the page calls node-a. Commands with the prompt <c>#</c> run on it.</param>
     /// <param name="afterCommand">Lets a test do what a missing part of the cluster would.</param>
     /// <returns>What they printed.</returns>
+    /// <remarks>The lab has no registry, and its nodes have the images already, so skopeo is not run.</remarks>
     public string Run(string page, string heading, (string Name, LabKubelet Kubelet)? node = null, Action<string>? afterCommand = null)
     {
         var section = Section(page, heading);
@@ -58,6 +60,8 @@ public sealed partial class Manual
         var printed = new StringBuilder();
         foreach (var (command, output) in commands.Select(c => (c.Groups["command"].Value, c.Groups["output"].Value)))
         {
+            if (command.StartsWith("skopeo ", StringComparison.Ordinal))
+                continue;
             printed.Append(output.Length == 0 ? Shell(command) : AwaitOutput(command, output));
             afterCommand?.Invoke(command);
         }

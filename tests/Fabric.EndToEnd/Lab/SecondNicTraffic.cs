@@ -23,7 +23,7 @@ internal static class SecondNicTraffic
         foreach (var (podIp, nodeIp, machineIp) in new[] { (pod.Address, "172.16.44.1", "172.16.44.2"), (pod.AddressV6, "fd09:44::1", "fd09:44::2") })
         {
             machine.Ip("route", "add", podIp, "via", nodeIp);
-            await LabWait.UntilAsync(() => Task.FromResult(LabNode.Pings(machine, IPAddress.Parse(nodeIp))), "the NIC answers", TimeSpan.FromSeconds(60));
+            await LabWait.UntilAsync(() => Task.FromResult(machine.Pings(nodeIp)), "the NIC answers", TimeSpan.FromSeconds(60));
             using var datagrams = LabTraffic.ServeDatagrams(machine, IPAddress.Parse(machineIp), Port, "machine");
 
             Assert.Equal($"machine {nodeIp}", await LabTraffic.AskAsync(pod.Namespace, machineIp, Port));

@@ -52,7 +52,9 @@ public sealed class VSwitchNode : IDisposable
 
     public IPAddress Address => _node.Address;
 
-    public bool Pings(string address) => LabNode.Pings(_pod, IPAddress.Parse(address));
+    public bool Pings(string address) => _pod.Pings(address);
+
+    public void MustPing(string address) => _pod.MustPing(address);
 
     public void Dispose()
     {

@@ -30,7 +30,7 @@ public sealed class MultusTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab
             (await second.CheckAsync()).MustSucceed();
         (await second.DelAsync()).MustSucceed();
         (await second.DelAsync()).MustSucceed();
-        Assert.True(pod.Pings(other.Address));
+        pod.MustPing(other.Address);
         await Leaks.MustBeExactlyAsync(lab.First, other, pod);
     });
 

@@ -40,7 +40,7 @@ public sealed class DhcpTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
             var address = pod.Added!.Json["ips"]![0]!["address"]!.GetValue<string>();
             Assert.StartsWith("192.0.2.5", address, StringComparison.Ordinal);
             Assert.Contains(address, pod.Namespace.Ip("address", "show", "net1"), StringComparison.Ordinal);
-            Assert.True(pod.Pod.Pings("192.0.2.1"));
+            pod.Pod.MustPing("192.0.2.1");
             Assert.Equal(pod.Added.Stdout, (await pod.Call("ADD").RunAsync()).MustSucceed().Stdout);
             Assert.Contains(address, (await FabricTool.RunAsync(lab.First, "ports")).Stdout, StringComparison.Ordinal);
             (await pod.DelAsync()).MustSucceed();

@@ -28,7 +28,7 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
         Assert.Contains("mtu 1400", pod.Namespace.Ip("link", "show", "net1"), StringComparison.Ordinal);
         Assert.Contains("02:00:00:00:42:01", pod.Namespace.Ip("link", "show", "net1"), StringComparison.Ordinal);
         Assert.Equal("", lab.OnHost(SwitchdevCard.Device(function)));
-        Assert.True(pod.Pod.Pings("192.0.2.1"));
+        pod.Pod.MustPing("192.0.2.1");
         (await pod.CheckAsync()).MustSucceed();
         Assert.Equal(pod.Added.Stdout, (await pod.Call("ADD").RunAsync()).MustSucceed().Stdout);
 

@@ -25,7 +25,7 @@ public sealed class OvsCniPolicyTests(PolicyLab lab) : IClassFixture<PolicyLab>
         Assert.False(other.Pod.Pings("192.0.2.1"));
         await LabWait.UntilAsync(() => Task.FromResult(web.Pod.Pings("192.0.2.1")), "the label is allowed", Long);
         Assert.False(other.Pod.Pings("192.0.2.1"));
-        Assert.True(other.Pod.Pings(db.Pod.Address));
+        other.Pod.MustPing(db.Pod.Address);
 
         await lab.First.CrashAndRestartAsync();
         PutPolicy("other");

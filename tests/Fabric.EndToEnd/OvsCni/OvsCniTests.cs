@@ -68,7 +68,7 @@ public sealed class OvsCniTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab
         stranger.SetAddress("192.0.2.3/24");
         trunk.CountFrames(0, 42, 43);
 
-        Assert.True(first.Pod.Pings("192.0.2.2"));
+        first.Pod.MustPing("192.0.2.2");
         Assert.False(stranger.Pod.Pings("192.0.2.2"));
 
         Assert.True(trunk.FramesOf(42) > 0);

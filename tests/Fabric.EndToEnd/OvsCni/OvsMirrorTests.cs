@@ -32,7 +32,7 @@ public sealed class OvsMirrorTests(UserBridgeLab lab) : IClassFixture<UserBridge
         producer.SetAddress("192.0.2.1/24");
         peer.SetAddress("192.0.2.2/24");
         consumer.CountFrames(0);
-        Assert.True(producer.Pod.Pings("192.0.2.2"));
+        producer.Pod.MustPing("192.0.2.2");
         Assert.True(consumer.FramesOf(0) > 0);
         (await Call(producer, "CHECK", Both).RunAsync()).MustSucceed();
         (await Call(consumer, "CHECK", Consumer).RunAsync()).MustSucceed();

@@ -7,7 +7,6 @@ using static Fabric.EndToEnd.RackLab;
 namespace Fabric.EndToEnd;
 
 /// <summary>From the objects to the routers' tables, and to the packets of a client behind them.</summary>
-[Trait("Tier", "all")]
 public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
 {
     private static readonly bool[] s_families = [false, true];
@@ -25,7 +24,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
             var path = Router.Paths(PodCidrOf(lab.Third, isV6))[isV6 ? "spine_6" : "spine_4"];
             Assert.Contains("BGP.as_path: 64513 4200000002\n", path, StringComparison.Ordinal);
             Assert.Contains("BGP.community: (65000,7)\n", path, StringComparison.Ordinal);
-            Assert.True(lab.Pods[0].PingsWhole(AddressOf(lab.Pods[2], isV6), 1500));
+            lab.Pods[0].MustPing(AddressOf(lab.Pods[2], isV6), packetBytes: 1500);
             Assert.Equal($"pod3 {(isV6 ? Client6 : Client4)}", await LabTraffic.AskAsync(lab.Client, AddressOf(lab.Pods[2], isV6), ServerPort));
         }
     });
@@ -60,6 +59,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_egress_IP_is_advertised_by_its_node_alone() => lab.TestAsync(async () =>
     {
         using var server = LabTraffic.Serve(lab.Client, ServerPort, "client");
@@ -86,6 +86,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_restart_of_the_agent_withdraws_nothing() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(22, "Cluster", lab.Pods[0]);
@@ -106,6 +107,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_graceful_restart_of_FRR_loses_no_packet_and_needs_no_agent() => lab.TestAsync(async () =>
     {
         await AwaitPathAsync(lab.Third, lab.First, PathKind.Direct);
@@ -126,6 +128,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_drained_node_withdraws_virtual_IPs_and_loses_no_new_connection() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(24, "Cluster", lab.Pods[2]);
@@ -154,6 +157,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task BFD_takes_a_dead_node_out_of_the_routes() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(25, "Cluster", lab.Pods[0]);
@@ -174,6 +178,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task A_node_without_Open_vSwitch_withdraws_its_routes_also_without_an_agent() => lab.TestAsync(async () =>
     {
         Skip.IfNot(lab.Underlay.Datapath.IsKernel, "with the userspace datapath, the session itself crosses Open vSwitch");
@@ -194,6 +199,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Tier", "all")]
     public Task An_invalid_object_costs_only_itself_and_its_status_names_the_field() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(27, "Cluster", lab.Pods[0]);

@@ -121,7 +121,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
         (await FabricTool.RunAsync(lab.First, "network", "create", "blue", "--subnet", "172.20.0.0/24")).MustEndWith(0);
         using Pod one = await lab.First.AddPodAsync("blue"), other = await lab.Second.AddPodAsync("blue");
 
-        LabWait.Until(() => one.PingsWhole(other.Address, 1430), "the pods reach each other", Long);
+        LabWait.Until(() => one.Pings(other.Address, 1430), "the pods reach each other", Long);
         Assert.Contains("mtu 1430", one.Namespace.Ip("link", "show", "eth0"), StringComparison.Ordinal);
     });
 
@@ -164,7 +164,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
                 """);
             lab.Underlay.Datapath.PrepareSender(stranger, "eth0");
             LabWait.Until(() => lab.First.Namespace.Run("nft", "list", "table", "netdev", "fabric-direct").Contains("fabt-nic2", StringComparison.Ordinal)
-                && LabNode.Pings(stranger, IPAddress.Parse(near)), "the agent has seen the interface", Long);
+                && stranger.Pings(near), "the agent has seen the interface", Long);
             var target = new IPEndPoint(IPAddress.Parse(AddressOf(Own, isV6)), 9_000);
             using var inbox = LabTraffic.Open(Own.Namespace, target.AddressFamily, SocketType.Dgram);
             inbox.Bind(target);

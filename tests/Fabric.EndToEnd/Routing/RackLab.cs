@@ -113,7 +113,7 @@ public abstract class RackLab : KubernetesLab
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
-        // Three agents share an emulated guest's processors.
+        // Three agents share a guest's one processor.
         node.Options["lease-duration"] = "10s";
         node.Options["underlay-address"] = $"{node.Lab.Address},{node.Lab.AddressV6}";
         // Without a link-local address, Linux resolves no neighbor for forwarded packets, and FRR opens no IPv6 session.

@@ -2,20 +2,6 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class RoutingGuideLab : HelmLab
-{
-    protected override string? Missing => base.Missing ?? LabBird.Missing
-        ?? (File.Exists(Shipped.FrrImage) ? null : "out/fabric-frr-image.tar is not there (make image builds it)");
-
-    protected override void Load(LabContainerd runtime)
-    {
-        base.Load(runtime);
-        runtime.Import(Shipped.FrrImage, "fabric-frr:dev");
-        runtime.Tag("docker.io/library/fabric-frr:dev", "registry.example/fabric-frr:0.1.0");
-        runtime.Tag(LabContainerd.IdleImage, "docker.io/library/nginx:1.27");
-    }
-}
-
 /// <summary>The commands of the guides to routing and BGP, with real kubelets, the chart and the images.</summary>
 [Collection(KubeletLab.Users)]
 [Trait("Tier", "all")]

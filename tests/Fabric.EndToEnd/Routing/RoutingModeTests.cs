@@ -122,7 +122,7 @@ public sealed class RoutingModeTests(TunnelRackLab lab) : IClassFixture<TunnelRa
             pod.Namespace.Run("sh", "-ec", "ip route flush cache; ip -6 route flush cache");
         foreach (var isV6 in s_families)
         {
-            Assert.True(Own.PingsWhole(AddressOf(peer, isV6), FullMtu));
+            Own.MustPing(AddressOf(peer, isV6), packetBytes: FullMtu);
             await MustCarryAllAsync(peer, isV6);
         }
     }
@@ -132,8 +132,8 @@ public sealed class RoutingModeTests(TunnelRackLab lab) : IClassFixture<TunnelRa
         foreach (var isV6 in s_families)
         {
             var address = AddressOf(peer, isV6);
-            Assert.True(Own.PingsWhole(address, TunnelMtu));
-            Assert.False(Own.PingsWhole(address, FullMtu));
+            Own.MustPing(address, packetBytes: TunnelMtu);
+            Assert.False(Own.Pings(address, FullMtu));
             Assert.Contains($"mtu {TunnelMtu}", Own.Namespace.Ip("route", "get", address), StringComparison.Ordinal);
             // The first large reply teaches the peer its path MTU.
             await LabWait.UntilAsync(async () => await LabTraffic.AskDatagramAsync(Own.Namespace, address, ServerPort, bytes: 4_000) is not null, "fragments pass", Long);
@@ -149,7 +149,7 @@ public sealed class RoutingModeTests(TunnelRackLab lab) : IClassFixture<TunnelRa
         Assert.Equal(answer, await LabTraffic.AskDatagramAsync(Own.Namespace, address, ServerPort, bytes: 4_000));
         Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(Own.Namespace, address, 9));
         Assert.NotNull(await LabTraffic.AskAsync(lab.First.Namespace, address, ServerPort));
-        Assert.True(peer.Pings(AddressOf(lab.First, isV6)));
+        peer.MustPing(AddressOf(lab.First, isV6));
         using var connection = await OpenConnection.OpenAsync(Own.Namespace, peer.Namespace, address, 0);
         await connection.MustWorkAsync(bytes: 100_000);
     }

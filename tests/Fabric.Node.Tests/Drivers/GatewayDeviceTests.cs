@@ -1,4 +1,3 @@
-using System.Net;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Services;
 using Fabric.Lab;
@@ -56,8 +55,8 @@ public sealed class GatewayDeviceTests : IDisposable
 
         Assert.Equal(["10.244.0.0/16 dev kbr0"], others.AsEnumerable());
         Assert.Equal("10.244.0.0/16 dev kbr0 proto kernel scope link src 10.244.0.1", _host.Ip("route", "show", "10.244.0.0/16").Trim());
-        Assert.True(Pings(pod, "10.244.0.1"));
-        Assert.True(Pings(_host, "10.244.0.2"));
+        pod.MustPing("10.244.0.1");
+        _host.MustPing("10.244.0.2");
         using var server = LabTraffic.Serve(_outside, 8080, "outside");
         Assert.Equal("outside 10.244.0.2", await LabTraffic.AskAsync(pod, Router, 8080));
         Assert.Empty(Configure().Changes);
@@ -112,7 +111,7 @@ public sealed class GatewayDeviceTests : IDisposable
 
         Assert.StartsWith(hasOthers ? "10.244.0.0/16 dev kbr0 proto kernel scope link src 10.244.0.1" : "10.244.0.0/16 via 169.254.1.1 dev fabt-gw proto static src 10.244.0.2",
             Assert.Single(_host.Ip("route", "show", "10.244.0.0/16").Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);
-        Assert.True(pod is null || Pings(pod, "10.244.0.1"));
+        pod?.MustPing("10.244.0.1");
     }
 
     [SkippableFact]
@@ -239,6 +238,4 @@ public sealed class GatewayDeviceTests : IDisposable
     private void Set(string setting, string value) => _host.Run("sh", "-c", $"echo {value} > /proc/sys/net/{setting}");
 
     private string Read(string setting) => _host.Run("cat", $"/proc/sys/net/{setting}").Trim();
-
-    private static bool Pings(LabNamespace from, string address) => LabNode.Pings(from, IPAddress.Parse(address));
 }

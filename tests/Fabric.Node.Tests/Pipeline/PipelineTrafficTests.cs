@@ -143,9 +143,9 @@ public sealed class PipelineTrafficTests(PipelineLab lab) : IClassFixture<Pipeli
         var pod = await lab.Node1.AddPodAsync(21);
         try
         {
-            Assert.True(LabNode.Pings(pod.Namespace, lab.Pod2A.Endpoint.Addresses[0].ToNet()));
-            Assert.True(LabNode.Pings(pod.Namespace, lab.Pod2A.Endpoint.Addresses[1].ToNet()));
-            Assert.True(LabNode.Pings(lab.Node2.Namespace, pod.Endpoint.Addresses[0].ToNet()));
+            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[0].ToNet()}");
+            pod.Namespace.MustPing($"{lab.Pod2A.Endpoint.Addresses[1].ToNet()}");
+            lab.Node2.Namespace.MustPing($"{pod.Endpoint.Addresses[0].ToNet()}");
         }
         finally
         {
@@ -161,7 +161,7 @@ public sealed class PipelineTrafficTests(PipelineLab lab) : IClassFixture<Pipeli
         var neighbor = lab.Pod1B.Address(v6: true);
         try
         {
-            Assert.True(LabNode.Pings(pod.Namespace, System.Net.IPAddress.Parse(neighbor)));
+            pod.Namespace.MustPing(neighbor);
             LabWait.Until(IsReachable, "the neighbor is reachable");
 
             // A probe is unicast, and comes from the link-local address.

@@ -19,7 +19,7 @@ public sealed class LabNodeTests
         Assert.Contains("3 received, 0% packet loss", pings, StringComparison.Ordinal);
 
         wire.SetConnected(first, false);
-        Assert.False(LabNode.Pings(first.Namespace, second.Address));
+        Assert.False(first.Namespace.Pings($"{second.Address}"));
         wire.SetConnected(first, true);
         first.WaitUntilReaches(second.Address);
     }
