@@ -46,23 +46,26 @@ help: ## This list
 install-deps: ## Install the missing Debian packages (as root) and check the .NET SDK
 	@scripts/install-dependencies.sh
 
+NODE_PACKAGES = nodes $(if $(K8S),containerd bgp) $(if $(filter etcd,$(STORE)),etcd)
+
 .PHONY: node-deps
 node-deps:
-	@scripts/install-dependencies.sh build nodes $(if $(K8S),containerd bgp) $(if $(filter etcd,$(STORE)),etcd)
+	@scripts/install-dependencies.sh build $(NODE_PACKAGES)
 
 .PHONY: build
 build: ## Build out/fabric-cni (static), out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: the same in out/arm64)
 	@$(if $(filter arm64,$(ARCH)),scripts/install-dependencies.sh arm64)
 	@$(MAKE) --no-print-directory -s $(BINARIES)
 
-$(COMMIT): FORCE
+out/.commit: FORCE
 	@mkdir -p $(@D); commit=$$(git rev-parse HEAD 2>/dev/null); [ -e $@ ] && [ "$$(cat $@)" = "$$commit" ] || echo "$$commit" >$@
 
 .PHONY: FORCE
 FORCE:
 
-# Published one after the other: the compilers use both cores of a small machine by themselves, and two publishes at
-# once would write the same obj folders.
+# Two publishes at once would write the same obj folders.
+.NOTPARALLEL:
+
 $(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON) $(COMMIT)
 	@scripts/install-dependencies.sh build
 	@$(STEP) 'building $@ (native, static)' dotnet publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
@@ -72,22 +75,33 @@ $(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Datapath src/Fabri
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(PUBLISH) -o $(OUT)/.fabric-node
 	@install -m 755 $(OUT)/.fabric-node/fabric-node $@
 
-$(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile | $(OUT)/fabric-node
+$(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Cli $(PUBLISH) -o $(OUT)/.fabric
 	@install -m 755 $(OUT)/.fabric/fabric $@
 	@ln -sf fabric $(OUT)/kubectl-fabric
 
-$(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile | $(OUT)/fabric
+$(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Ui $(PUBLISH) -o $(OUT)/.fabric-ui
 	@install -m 755 $(OUT)/.fabric-ui/fabric-ui $@
 
+test test-all: RunAnalyzers = true
+SELECTION = $(if $(FEATURE),--feature '$(FEATURE)') $(if $(FILTER),--filter '$(FILTER)') $(ONLY)
+
 .PHONY: test
-test: ## Run the quick tier of the tests, as CI does; the last line counts them (ONLY="Fabric.Ovs.Tests …" runs some projects)
-	@scripts/test.sh $(ONLY)
+test: ## Run the quick tier of the tests, as CI does (FEATURE=bgp: one feature on both datapaths; ONLY=Fabric.Ovs.Tests: some projects)
+	@scripts/test.sh $(SELECTION)
 
 .PHONY: test-all
-test-all: ## Run every test: also all seeds, crash sweeps, kubelets, image, package, arm64 and upgrade (ONLY= as for test)
-	@scripts/test.sh --all $(ONLY)
+test-all: ## Run the shards of the full tier that are not green yet (SHARD=NAME: some shards; AGAIN=1: also green ones; ONLY= as for test)
+	@scripts/test.sh --all $(if $(AGAIN),--again) $(SELECTION) $(SHARD)
+
+.PHONY: test-status
+test-status: ## Print the shards, and their results for this tree
+	@scripts/test.sh --status
+
+.PHONY: uml
+uml: ## Build User-Mode Linux once, in which the kernel datapath's tests, demo and benchmarks run if this kernel lacks it
+	@scripts/guest/uml-kernel.sh
 
 .PHONY: lint
 lint: ## Check the rules of the tree: lengths, references, links, scripts (shellcheck)
@@ -100,12 +114,11 @@ soak: ## Simulate with new seeds for SECONDS=60, or with MILLIONS=100 ask about 
 .PHONY: bench
 bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach runs one; KERNEL=1: on the kernel datapath)
 	@$(STEP) 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
-	@$(if $(KERNEL),LAB_DATAPATH=kernel $$(scripts/guest.sh --needed && echo scripts/guest.sh)) \
-	  dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
+	@$(if $(KERNEL),scripts/test-kernel.sh) dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
 
 .PHONY: picture
 picture: ## Update the README's screenshot of the web UI, from the journals of a lab with real nodes
-	@scripts/test.sh --all Fabric.Browser
+	@scripts/test.sh --all --again web-ui
 	@install -m 644 TestResults/pictures/page.png docs/page.png
 
 .PHONY: profile
@@ -120,13 +133,22 @@ $(DEMO): $(call sources,tests/Fabric.Demo tests/Fabric.Lab tests/Fabric.Kubernet
 	@$(STEP) 'building the demo' dotnet build tests/Fabric.Demo -c Release -v q --nologo
 	@touch $@
 
+# In a guest, compiling at run time would cost more than compiling ahead. A demo that is kept offers the web UI.
+DEMO_SHIPS = $(if $(KEEP),$(BINARIES),$(if $(KERNEL),out/fabric-cni out/fabric-node out/fabric))
+
 .PHONY: demo
-demo: node-deps build ## Three nodes, nine pods, and what happens to them (K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1)
-	@$(MAKE) --no-print-directory -s $(DEMO)
-ifneq ($(KERNEL),)
-	@$$(scripts/guest.sh --needed && echo scripts/guest.sh) dotnet $(DEMO) --kernel
+demo: ## Three nodes, nine pods, and what happens to them (K8S=1: as a Kubernetes cluster; KERNEL=1: dual stack on the kernel datapath; COMPAT=1: in other plugins' place; STORE=etcd; KEEP=1)
+ifneq ($(DEMO_SHIPS),)
+	@$(MAKE) --no-print-directory -s node-deps $(DEMO_SHIPS) $(DEMO)
 else
-	@dotnet $(DEMO) $(if $(COMPAT),--compat,$(if $(K8S),--kubernetes,$(if $(KEEP),--keep) $(if $(STORE),--store=$(STORE))))
+	@scripts/demo-programs.sh $(NODE_PACKAGES)
+	@$(MAKE) --no-print-directory -s out/fabric-cni
+	@install -m 755 out/fabric-cni out/demo/
+endif
+ifneq ($(KERNEL),)
+	@scripts/test-kernel.sh dotnet $(DEMO) --kernel
+else
+	@$(if $(DEMO_SHIPS),,LAB_PROGRAMS=out/demo) dotnet $(DEMO) $(if $(COMPAT),--compat,$(if $(K8S),--kubernetes,$(if $(KEEP),--keep) $(if $(STORE),--store=$(STORE))))
 endif
 
 .PHONY: upgrade
@@ -162,6 +184,18 @@ image: build ## Build the OCI images out/fabric{,-ovs,-frr}-image.tar (IMAGE=, O
 package: build ## Build out/fabric-node_*.deb, a Debian package with agent, CNI plugin, command and the .NET runtime
 	@scripts/package.sh $(ARCH)
 
+# For the test runner: image and package, but only if something has changed. Quick compression is enough there.
+IMAGES := $(OUT)/fabric-image.tar $(OUT)/fabric-ovs-image.tar $(OUT)/fabric-frr-image.tar
+PACKED := $(BINARIES) $(wildcard scripts/*.sh packaging/* /var/lib/dpkg/status)
+$(IMAGES):
+$(OUT)/.test-images: $(PACKED) $(IMAGES)
+	@$(STEP) 'building the images for $(ARCH)' $(MAKE) image
+	@touch $@
+
+$(OUT)/.test-package: $(PACKED)
+	@DPKG_DEB_COMPRESSOR_LEVEL=0 $(STEP) 'building the package for $(ARCH)' $(MAKE) package
+	@touch $@
+
 .PHONY: release
-release: ## Build all files of a release and their checksums in out/release (REGISTRY= is where its images will be)
+release: ## Build all files of a release and their checksums in out/release (REGISTRY= is where its images will be; UNTESTED=1: without green shards)
 	@scripts/release.sh "$(REGISTRY)"

@@ -7,7 +7,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
-last_release=1709fa84
+last_release=4a22366a
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/agents
 format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 
 commit_of() {
@@ -19,14 +20,14 @@ commit_of() {
 
 newest_format() { sed -n 's/.* Newest = \([0-9]*\);/\1/p'; }
 
-# build_agent COMMIT: builds out/released/COMMIT/fabric-node, unless it exists.
+# build_agent COMMIT: builds the agent into the cache, unless it is there.
 build_agent() (
-  if [ -x "out/released/$1/fabric-node" ]; then exit 0; fi
+  if [ -x "$cache/$1/fabric-node" ]; then exit 0; fi
   tree=$(mktemp -d)
   trap 'rm -rf "$tree"' EXIT
   git archive "$1" | tar -x -C "$tree"
   step "building the agent of ${1:0:8}" make -C "$tree" RunAnalyzers=false out/fabric-node >&2
-  install -D -m 755 "$tree/out/fabric-node" "out/released/$1/fabric-node"
+  install -D -m 755 "$tree/out/fabric-node" "$cache/$1/fabric-node"
 )
 
 released=$(commit_of "${1:-$last_release}")
@@ -37,5 +38,5 @@ if [ "$(git show "$released:$format_file" 2>/dev/null | newest_format)" = "$newe
 fi
 build_agent "$released"
 build_agent "$older"
-echo "RELEASED_AGENT=$PWD/out/released/$released/fabric-node"
-echo "OLDER_FORMAT_AGENT=$PWD/out/released/$older/fabric-node"
+echo "RELEASED_AGENT=$cache/$released/fabric-node"
+echo "OLDER_FORMAT_AGENT=$cache/$older/fabric-node"

@@ -2,6 +2,7 @@
 # release.sh REGISTRY: builds the files of a release in out/release, with SHA256SUMS. It publishes nothing.
 #
 # The chart and the manifests name the images REGISTRY/fabric, fabric-ovs and fabric-frr, with the version as their tag.
+# It refuses a tree whose shards of make test-all are not all green, unless UNTESTED=1.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -17,6 +18,11 @@ release=out/release
 for tag in $(git tag --points-at HEAD --list 'v*'); do
   [ "$tag" = "v$version" ] || fail "the tag is $tag, but Directory.Build.props has the version $version"
 done
+if [ "${UNTESTED:-}" = 1 ]; then
+  echo 'release: the results of the tests are not checked (UNTESTED=1)' >&2
+elif ! scripts/test.sh --status; then
+  fail 'not all shards are green for this tree: run make test-all, or release it all the same with UNTESTED=1'
+fi
 helm=$(CI=true scripts/install-helm.sh)/helm
 
 rm -rf "$release"

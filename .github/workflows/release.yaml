@@ -10,22 +10,21 @@ permissions: {}
 jobs:
   build:
     runs-on: ubuntu-24.04
-    # The images are made of this Debian's libraries.
-    container: debian:12
+    # The images are made of this Debian's libraries. test.yaml explains the options.
+    container:
+      image: debian:12
+      options: --privileged --cgroupns=host --init --volume /tmp
     permissions:
       contents: read
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git libicu72 make
+      - run: apt-get update && apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git libicu72 make zstd
       - uses: actions/checkout@v4
         with:
+          fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-dotnet@v4
-        with:
-          global-json-file: global.json
-      - uses: mamba-org/setup-micromamba@v2
-      - run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          make release REGISTRY="$REGISTRY"
+      - uses: ./.github/actions/setup
+      - run: make test-all
+      - run: make release REGISTRY="$REGISTRY"
         env:
           REGISTRY: ${{ vars.REGISTRY }}
       - uses: actions/upload-artifact@v4

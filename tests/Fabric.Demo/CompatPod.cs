@@ -36,7 +36,7 @@ internal sealed class CompatPod(KubernetesNode node, string name, string uid, bo
     public string AddressOf(string device) =>
         JsonNode.Parse(_network.Ip("-json", "-4", "address", "show", "dev", device))![0]!["addr_info"]![0]!["local"]!.GetValue<string>();
 
-    public bool Pings(string address) => LabNode.Pings(_network, System.Net.IPAddress.Parse(address));
+    public bool Pings(string address) => _network.Pings(address);
 
     /// <summary>CNI's DEL, in the opposite order, as often as there is something attached.</summary>
     public void Detach()

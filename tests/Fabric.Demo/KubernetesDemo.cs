@@ -120,7 +120,7 @@ internal sealed class KubernetesDemo(Report report)
         foreach (var (node, pod) in _pods)
             report.Line($"   {pod.Name,-12} on {node.Name}   {pod.Addresses[0]}");
         var reached = await report.DoAsync("each pod pings each other", () => Task.Run(() => _pods.Sum(from =>
-            _pods.Count(to => to != from && LabNode.Pings(from.Sandbox.Network!, IPAddress.Parse(to.Sandbox.Addresses[0])))), cancellationToken));
+            _pods.Count(to => to != from && from.Sandbox.Network!.Pings(to.Sandbox.Addresses[0]))), cancellationToken));
         var all = _pods.Count * (_pods.Count - 1);
         report.Expect(reached == all, string.Create(CultureInfo.InvariantCulture, $"{reached} of {all} pings answered, the first packet included"));
     }
@@ -138,7 +138,7 @@ internal sealed class KubernetesDemo(Report report)
         report.Expect(said.Contains("300 received", StringComparison.Ordinal), "300 packets, 0 lost");
         var late = await report.DoAsync("a new pod there, as the kubelet asks for it",
             () => RunLateAsync(node, cancellationToken));
-        report.Expect(LabNode.Pings(late.Network!, IPAddress.Parse(from.Addresses[0])), "it reaches the others");
+        report.Expect(late.Network!.Pings(from.Addresses[0]), "it reaches the others");
     }
 
     /// <summary>As the kubelet does it: an agent that has just started may say "try again later".</summary>

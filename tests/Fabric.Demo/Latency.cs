@@ -27,6 +27,8 @@ internal sealed class Latency(Report report, CancellationToken cancellationToken
 
             Time from posix_spawn to waitpid; {Environment.ProcessorCount} processors, load average {load}.
             """));
+        if (!Places.AreShipped)
+            report.Block("This agent compiles its code while it runs. make bench measures the one that ships.");
     }
 
     private void Measure(Node node, Series fabric, Series reference)

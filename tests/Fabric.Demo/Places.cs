@@ -25,7 +25,11 @@ internal static class Places
 
     public static string ClusterFile => Path.Combine(Folder, "cluster.db");
 
-    public static string Binaries => LabCheckout.Out;
+    /// <summary>Whether the programs are those that ship, which are compiled ahead of time.</summary>
+    public static bool AreShipped => Binaries == LabCheckout.Out;
+
+    public static string Binaries { get; } =
+        Environment.GetEnvironmentVariable("LAB_PROGRAMS") is { } folder ? Path.Combine(LabCheckout.Root, folder) : LabCheckout.Out;
 
     public static string Agent => Path.Combine(Binaries, "fabric-node");
 

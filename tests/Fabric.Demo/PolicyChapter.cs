@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
@@ -90,5 +89,5 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
 
     private Task<bool> BecomesAsync(Func<bool> condition) => Wait.HoldsAsync(condition, FeltWithin, cancellationToken);
 
-    private static bool Pings(LabSandbox from, LabSandbox to) => LabNode.Pings(from.Network!, IPAddress.Parse(to.Addresses[0]));
+    private static bool Pings(LabSandbox from, LabSandbox to) => from.Network!.Pings(to.Addresses[0]);
 }

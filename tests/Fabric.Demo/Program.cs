@@ -10,7 +10,7 @@ const string Usage = """
       make demo            runs the demo and removes everything it made
       make demo K8S=1      the same as a Kubernetes cluster: containerd makes the pods, the API keeps the cluster's streams
       make demo COMPAT=1   configurations of ovs-cni, Linen, ovn4nfv, k-vswitch and Multus side by side in one cluster
-      make demo KERNEL=1   dual stack, a policy and a Service on the kernel datapath, in a guest if this kernel lacks the module
+      make demo KERNEL=1   dual stack, a policy and a Service on the kernel datapath, in a guest if this kernel lacks it
       make demo STORE=etcd keeps the cluster's streams in three members of etcd instead of a file
       make demo KEEP=1     leaves nodes and pods running, and says how to look around
       make down            removes what a kept (or killed) demo left

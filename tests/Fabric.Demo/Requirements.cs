@@ -4,7 +4,7 @@ namespace Fabric.Demo;
 internal static class Requirements
 {
     private static readonly string[] Programs =
-        ["ip", "nft", "ethtool", "setsid", "ovsdb-server", "ovs-vswitchd", "ovsdb-tool", "ovs-vsctl", "ovs-ofctl", "ovs-appctl"];
+        ["ip", "nft", "ethtool", "ping", "setsid", "ovsdb-server", "ovs-vswitchd", "ovsdb-tool", "ovs-vsctl", "ovs-ofctl", "ovs-appctl"];
 
     /// <summary>What is missing, and what to do about it.</summary>
     public static IReadOnlyList<(string What, string Advice)> Unmet(bool needsBinaries, bool needsEtcd)

@@ -47,7 +47,7 @@ internal sealed class RoutingChapter(Report report, LabApi api, LabUnderlay wire
         report.Expect(await Wait.HoldsAsync(AllAnswer, Long, cancellationToken),
             $"{nodes[^1].Name} loses its link: BFD takes it out of the route after {Report.Seconds(took)}, and the others serve every connection");
         wire.SetConnected(nodes[^1].Lab, connected: true);
-        await Wait.UntilAsync(() => router.Paths($"{Address}/32").Count == nodes.Count && LabNode.Pings(pods[^1].Pod.Network!, IPAddress.Parse(pods[0].Pod.Addresses[0]))
+        await Wait.UntilAsync(() => router.Paths($"{Address}/32").Count == nodes.Count && pods[^1].Pod.Network!.Pings(pods[0].Pod.Addresses[0])
             && AreDirect(nodes), "the node is back", Long, cancellationToken);
     }
 
@@ -72,7 +72,7 @@ internal sealed class RoutingChapter(Report report, LabApi api, LabUnderlay wire
 
     private async Task StopTunnelingAsync(IReadOnlyList<KubernetesNode> nodes, LabSandbox from, LabSandbox to, Action<KubernetesNode> restart)
     {
-        await Wait.UntilAsync(() => LabNode.Pings(from.Network!, IPAddress.Parse(to.Addresses[0])), "the pods reach each other", Long, cancellationToken);
+        await Wait.UntilAsync(() => from.Network!.Pings(to.Addresses[0]), "the pods reach each other", Long, cancellationToken);
         using var inside = NetworkNamespace.Open(from.Network!.NetnsPath);
         var server = new IPEndPoint(IPAddress.Parse(to.Addresses[0]), TcpEcho.Port);
         var seen = await TcpEcho.CallAsync(inside, server, cancellationToken, Long, whileOpen: () =>

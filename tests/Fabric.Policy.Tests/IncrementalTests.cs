@@ -23,7 +23,7 @@ public sealed class IncrementalTests
         Assert.All(pool, policy => Assert.All(policy.Problems, p => Assert.EndsWith("protocols", p.Field, StringComparison.Ordinal)));
         var state = PolicyState.Empty;
         var (mostRules, mostPods) = (0, 0);
-        for (var change = 1; change <= 10_000; change++)
+        for (var change = 1; change <= (TestTier.IsQuick ? 2_000 : 10_000); change++)
         {
             Change(pool);
             Tell(_node, _peers);

@@ -12,7 +12,7 @@ public sealed partial class ScriptTests
         ".ci/run", "packaging/kubectl_complete-fabric", "packaging/postinst", "packaging/postrm", "packaging/prerm", "scripts/image.sh",
         "scripts/install-dependencies.sh", "scripts/lint.sh", "scripts/oci.sh", "scripts/ovs-image.sh", "scripts/package.sh",
         "scripts/profile.sh", "scripts/programs.sh", "scripts/soak.sh", "scripts/step", "scripts/step.sh", "scripts/target.sh",
-        "scripts/test-project.sh", "scripts/test.sh", "scripts/upgrade.sh",
+        "scripts/upgrade.sh",
     ];
 
     private readonly Findings _findings = new();

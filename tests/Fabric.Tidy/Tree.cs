@@ -7,7 +7,7 @@ public static class Tree
         [".git", ".vs", ".vscode", ".idea", "bin", "obj", "out", "TestResults"];
 
     private static readonly string[] TextEndings =
-        [".cs", ".csproj", ".props", ".targets", ".md", ".sh", ".awk", ".json", ".yaml", ".yml", ".sln", ".txt"];
+        [".cs", ".csproj", ".props", ".targets", ".md", ".sh", ".json", ".yaml", ".yml", ".sln", ".txt"];
 
     /// <summary>The folder that holds Fabric.sln, found upwards from the test's assembly.</summary>
     public static string Root { get; } = FindRoot();

@@ -131,7 +131,7 @@ public sealed class SqliteNodeJournalDamageTests : IDisposable
         var expected = await Content(_directory.File);
         var random = new Random(20260301);
         var found = 0;
-        for (var trial = 0; trial < 250; trial++)
+        for (var trial = 0; trial < (TestTier.IsQuick ? 40 : 250); trial++)
         {
             var bytes = (byte[])good.Clone();
             var (place, bit) = (random.Next(bytes.Length), random.Next(8));

@@ -10,7 +10,7 @@ public sealed class CompiledPoliciesTests
     public void Every_packet_meets_the_verdict_of_the_API()
     {
         var coverage = new Coverage();
-        for (var seed = 1; seed <= Clusters; seed++)
+        for (var seed = 1; seed <= (TestTier.IsQuick ? Clusters / 10 : Clusters); seed++)
         {
             var random = new Random(seed);
             var cluster = new RandomObjects(random).Cluster(new RandomPolicies(random));
@@ -24,6 +24,9 @@ public sealed class CompiledPoliciesTests
                     Assert.Fail($"seed {seed}: {trial.Explain(connection)}");
             }
         }
+        // Only all seeds reach the rare cases.
+        if (TestTier.IsQuick)
+            return;
         Assert.True(coverage["connections"] >= 20_000, $"only {coverage["connections"]} connections were judged");
         Assert.Empty(coverage.Rare(ExpectedCoverage.All, 20));
     }

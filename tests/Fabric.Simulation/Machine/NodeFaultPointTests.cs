@@ -19,6 +19,7 @@ public sealed class NodeFaultPointTests
         ForEachStep(isAdd: true, machine => machine.CrashAgent(TimeSpan.FromMilliseconds(100)), retryIsAdd: true);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void A_crash_at_any_step_of_ADD_is_undone_by_DEL() =>
         ForEachStep(isAdd: true, machine => machine.CrashAgent(TimeSpan.FromMilliseconds(100)), retryIsAdd: false);
 
@@ -27,6 +28,7 @@ public sealed class NodeFaultPointTests
         ForEachStep(isAdd: false, machine => machine.CrashAgent(TimeSpan.FromMilliseconds(100)), retryIsAdd: false);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void After_a_crash_at_any_step_of_DEL_the_pod_can_be_added_again() =>
         ForEachStep(isAdd: false, machine => machine.CrashAgent(TimeSpan.FromMilliseconds(100)), retryIsAdd: true);
 
@@ -35,6 +37,7 @@ public sealed class NodeFaultPointTests
         ForEachStep(isAdd: true, RestartSwitch, retryIsAdd: true);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void A_restart_of_Open_vSwitch_at_any_step_of_DEL_is_repaired() =>
         ForEachStep(isAdd: false, RestartSwitch, retryIsAdd: false);
 
@@ -42,6 +45,7 @@ public sealed class NodeFaultPointTests
     public void ADD_is_answered_soon_whenever_Open_vSwitch_goes_away_and_succeeds_when_it_is_back() => ForEachStepAway(isAdd: true);
 
     [Fact]
+    [Trait("Tier", "all")]
     public void DEL_is_answered_soon_whenever_Open_vSwitch_goes_away_and_goes_on_without_another_when_it_is_back() =>
         ForEachStepAway(isAdd: false);
 

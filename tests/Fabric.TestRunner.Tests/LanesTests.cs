@@ -1,0 +1,50 @@
+using System.Threading.Channels;
+
+namespace Fabric.TestRunner.Tests;
+
+public sealed class LanesTests
+{
+    [Fact]
+    public async Task A_free_lane_takes_the_first_item_that_is_ready()
+    {
+        var (built, started) = (new TaskCompletionSource(), Channel.CreateUnbounded<char>());
+        var ends = "abcd".ToDictionary(name => name, _ => new TaskCompletionSource());
+
+        var run = Lanes.RunAsync(2, ends.Keys.Select(name => (name, name == 'a' ? built.Task : Task.CompletedTask)), name =>
+        {
+            started.Writer.TryWrite(name);
+            return ends[name].Task;
+        }, CancellationToken.None);
+
+        Assert.Equal(('b', 'c'), (await started.Reader.ReadAsync(), await started.Reader.ReadAsync()));
+        built.SetResult();
+        Assert.Equal(0, started.Reader.Count);
+        ends['b'].SetResult();
+        Assert.Equal('a', await started.Reader.ReadAsync());
+        ends['a'].SetResult();
+        Assert.Equal('d', await started.Reader.ReadAsync());
+        ends['c'].SetResult();
+        Assert.False(run.IsCompleted);
+        ends['d'].SetResult();
+        await run;
+    }
+
+    [Fact]
+    public async Task A_run_that_is_stopped_starts_nothing_more_and_waits_for_what_runs()
+    {
+        using var stop = new CancellationTokenSource();
+        var (end, started) = (new TaskCompletionSource(), 0);
+        var run = Lanes.RunAsync(1, [(1, Task.CompletedTask), (2, Task.CompletedTask)], item =>
+        {
+            started = item;
+            return end.Task;
+        }, stop.Token);
+
+        await stop.CancelAsync();
+        Assert.False(run.IsCompleted);
+        end.SetResult();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
+        Assert.Equal(1, started);
+    }
+}

@@ -1,0 +1,88 @@
+using Fabric.Lab;
+
+namespace Fabric.TestRunner.Tests;
+
+/// <summary>The tiers and features, held against this checkout.</summary>
+public sealed class PlanTests
+{
+    private static readonly Checkout s_checkout = Checkout.Read(LabCheckout.Root);
+
+    private static readonly IReadOnlyList<Part> s_shards = Shards.Of(s_checkout);
+
+    private static IEnumerable<(string Project, TestClass Class)> AllClasses =>
+        s_checkout.TestProjects.SelectMany(s_checkout.ClassesOf, (project, found) => (project, found));
+
+    [Fact]
+    public void Every_class_is_in_a_shard_and_in_at_most_one_for_each_kernel() => Assert.All(AllClasses, found =>
+    {
+        var kernels = JobsWith(s_shards, found.Project, found.Class).Select(job => job.Kernel).ToList();
+        Assert.NotEmpty(kernels);
+        Assert.Distinct(kernels);
+    });
+
+    /// <summary>Otherwise a change to such a class could leave the result of the shard that runs it valid.</summary>
+    [Fact]
+    public void Every_file_with_tests_has_a_class_that_the_runner_finds()
+    {
+        var found = AllClasses.SelectMany(each => each.Class.Files).ToHashSet();
+        Assert.All(s_checkout.TestProjects.SelectMany(s_checkout.FilesIn).Where(file => file.EndsWith(".cs", StringComparison.Ordinal) && !found.Contains(file)),
+            file => Assert.True(s_checkout.TextOf(file) is var text && (text.Contains("public abstract ", StringComparison.Ordinal)
+                || !System.Text.RegularExpressions.Regex.IsMatch(text, @"\n    \[(Skippable)?(Fact|Theory)")), $"{file}: end the public class's name with Tests"));
+    }
+
+    [Fact]
+    public void A_class_that_the_quick_tier_leaves_out_says_so_by_its_trait() => Assert.All(
+        AllClasses.Where(found => found.Project != Jobs.KernelTests && !JobsWith(QuickTier.Of(s_checkout), found.Project, found.Class).Any()),
+        found => Assert.True(found.Class.IsSlow, found.Class.FullName));
+
+    [Fact]
+    public void Every_pattern_matches_a_class()
+    {
+        foreach (var job in s_shards.SelectMany(shard => shard.Jobs).OfType<TestJob>())
+        {
+            Assert.All(job.Classes.Included ?? [],
+                pattern => Assert.Contains(s_checkout.ClassesOf(job.Project), found => ClassSelection.Matches(pattern, found)));
+        }
+        Assert.All(Features.Classes.Values.SelectMany(patterns => patterns),
+            pattern => Assert.Contains(AllClasses, found => ClassSelection.Matches(pattern, found.Class)));
+    }
+
+    [Fact]
+    public void No_shard_has_a_budget_of_more_than_20_minutes() => Assert.All(s_shards, shard => Assert.InRange(shard.Budget.TotalMinutes, 1, 20));
+
+    [Fact]
+    public void The_quick_tier_needs_neither_User_Mode_Linux_nor_images() => Assert.All(QuickTier.Of(s_checkout).SelectMany(part => part.Jobs), job =>
+    {
+        Assert.NotEqual(Kernel.Uml, job.Kernel);
+        Assert.False(job.Needs.HasFlag(Needs.Images));
+    });
+
+    [Fact]
+    public void A_feature_has_its_unit_simulation_and_end_to_end_tests_on_both_datapaths() => Assert.Equal(
+        ["BgpTests-kernel", "Fabric.EndToEnd", "Fabric.Node.Tests", "Fabric.Simulation"],
+        new Request(IsFull: false, "bgp", []).Select(s_checkout, s_shards).Select(part => part.Name).Order(StringComparer.Ordinal));
+
+    [Fact]
+    public void A_shard_that_is_named_stays_whole_and_a_project_is_cut_out_of_its_shard()
+    {
+        Assert.Contains(Assert.Single(new Request(IsFull: true, null, ["unit"]).Select(s_checkout, s_shards)), s_shards);
+
+        var part = Assert.Single(new Request(IsFull: true, null, ["Fabric.Ovs.Tests"]).Select(s_checkout, s_shards));
+        Assert.Equal("tests/Fabric.Ovs.Tests", Assert.Single(part.Jobs).Project);
+        Assert.DoesNotContain(part, s_shards);
+    }
+
+    [Fact]
+    public void A_filtered_shard_is_no_shard() => Assert.Empty(new Request(IsFull: true, null, [], "Name~x").Select(s_checkout, s_shards).Intersect(s_shards));
+
+    [Theory]
+    [InlineData(true, null, "kernel", "no shard or project 'kernel', but kernel-cluster")]
+    [InlineData(false, "BGP", null, "no feature 'BGP', but bgp")]
+    [InlineData(true, "bgp", null, "with make test,")]
+    public void An_unknown_name_is_refused_with_the_known_ones(bool isFull, string? feature, string? name, string message) => Assert.Contains(message,
+        Assert.Throws<ArgumentException>(() => new Request(isFull, feature, name is null ? [] : [name]).Select(s_checkout, s_shards)).Message,
+        StringComparison.Ordinal);
+
+    private static IEnumerable<TestJob> JobsWith(IEnumerable<Part> parts, string project, TestClass found) =>
+        parts.SelectMany(part => part.Jobs).OfType<TestJob>().Where(job => job.Project == project && job.Classes.Contains(found));
+}

@@ -1,0 +1,69 @@
+using System.Text.RegularExpressions;
+
+namespace Fabric.TestRunner;
+
+/// <summary>A class with tests.</summary>
+/// <param name="Key">Its folder within the project and its name, without the ending Tests: <c>Routing/Bgp</c>.</param>
+/// <param name="Files">Several if the class is partial.</param>
+/// <param name="IsSlow">Whether the whole class has the trait Tier=all.</param>
+internal sealed record TestClass(string FullName, string Key, IReadOnlyList<string> Files, bool IsSlow);
+
+/// <summary>The files of a checkout, and the projects and test classes that they declare. All paths are from the root.</summary>
+internal sealed partial class Checkout
+{
+    private static readonly HashSet<string> s_ignored = [".git", ".vs", ".vscode", ".idea", "bin", "obj", "out", "TestResults"];
+
+    private readonly Dictionary<string, byte[]> _contents;
+    private readonly Dictionary<string, IReadOnlyList<TestClass>> _classes = [];
+
+    public Checkout(IEnumerable<KeyValuePair<string, byte[]>> files)
+    {
+        _contents = files.ToDictionary();
+        Files = [.. _contents.Keys.Order(StringComparer.Ordinal)];
+        TestProjects = [.. Files.Where(file => IsProject(file) && TextOf(file).Contains("\"Microsoft.NET.Test.Sdk\"", StringComparison.Ordinal)).Select(FolderOf)];
+        foreach (var project in TestProjects)
+            _classes[project] = FindClasses(project);
+    }
+
+    public IReadOnlyList<string> Files { get; }
+
+    public IReadOnlyList<string> TestProjects { get; }
+
+    /// <summary>Reads all files now, so that an edit during a run can't be taken for what was tested.</summary>
+    public static Checkout Read(string root) =>
+        new(Walk(root).Select(file => KeyValuePair.Create(Path.GetRelativePath(root, file), File.ReadAllBytes(file))));
+
+    public static bool IsProject(string file) => file.EndsWith(".csproj", StringComparison.Ordinal);
+
+    public static string FolderOf(string file) => Path.GetDirectoryName(file)!;
+
+    public byte[] ContentOf(string file) => _contents[file];
+
+    public string TextOf(string file) => System.Text.Encoding.UTF8.GetString(_contents[file]);
+
+    public IEnumerable<string> FilesIn(string folder) => Files.Where(file => file.StartsWith(folder + "/", StringComparison.Ordinal));
+
+    public IReadOnlyList<TestClass> ClassesOf(string project) => _classes.GetValueOrDefault(project, []);
+
+    private static IEnumerable<string> Walk(string folder) => Directory.EnumerateFiles(folder).Where(file => !s_ignored.Contains(Path.GetFileName(file)))
+        .Concat(Directory.EnumerateDirectories(folder).Where(inner => !s_ignored.Contains(Path.GetFileName(inner))).SelectMany(Walk));
+
+    private List<TestClass> FindClasses(string project) =>
+    [
+        .. from file in FilesIn(project)
+           where file.EndsWith(".cs", StringComparison.Ordinal)
+           let text = TextOf(file)
+           from Match found in ClassDeclaration().Matches(text)
+           let name = found.Groups["name"].Value
+           let key = Path.Join(FolderOf(file[(project.Length + 1)..]), name)
+           let fullName = $"{NamespaceDeclaration().Match(text).Groups["name"].Value}.{name}Tests"
+           group (file, isSlow: found.Groups["slow"].Success) by (fullName, key) into parts
+           select new TestClass(parts.Key.fullName, parts.Key.key, [.. parts.Select(part => part.file)], parts.Any(part => part.isSlow)),
+    ];
+
+    [GeneratedRegex("""^(?<slow>\[Trait\(.Tier., .all.\)\]\n)?public (sealed |partial )*class (?<name>\w+)Tests\b""", RegexOptions.Multiline)]
+    private static partial Regex ClassDeclaration();
+
+    [GeneratedRegex(@"^namespace (?<name>[\w.]+);", RegexOptions.Multiline)]
+    private static partial Regex NamespaceDeclaration();
+}

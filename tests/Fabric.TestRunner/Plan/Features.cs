@@ -1,0 +1,39 @@
+namespace Fabric.TestRunner;
+
+/// <summary>What <c>make test FEATURE=</c> runs: a feature's classes of the full tier, on both datapaths, without those that need images or packages.</summary>
+internal static class Features
+{
+    public static readonly TimeSpan Budget = TimeSpan.FromMinutes(5);
+
+    /// <summary>Each feature's patterns for <see cref="TestClass.Key"/>, in all projects.</summary>
+    public static IReadOnlyDictionary<string, string[]> Classes { get; } = new SortedDictionary<string, string[]>(StringComparer.Ordinal)
+    {
+        ["bgp"] = ["*Bgp*", "*RoutingSimulation"],
+        ["cni"] = ["Cni*", "*Delegat*", "ChainedPlugin", "PrevResult", "*Attachment*", "PodTraffic"],
+        ["egress"] = ["*Egress*"],
+        ["encryption"] = ["*Encrypt*"],
+        ["flannel"] = ["*Flannel*"],
+        ["flow-records"] = ["Traffic/*", "FlowRecord"],
+        ["load-balancer"] = ["Addresses/*", "*Floating*", "*AddressSimulation", "DualStackAddress", "ServiceAddressAgent"],
+        ["ovs-cni"] = ["OvsCni/*", "Multus/*"],
+        ["policies"] = ["*Polic*"],
+        ["routing"] = ["*Routing", "*RoutingMode", "*RoutingSimulation", "*DirectFlows"],
+        ["services"] = ["*Service*", "KubeProxy*"],
+        ["virtual-networks"] = ["*VirtualNetwork*", "*NetworkIsolation", "*NetworkPool", "*NetworkSimulation", "*RouterFlows", "Network"],
+    };
+
+    /// <summary>One part for each project and datapath. A guest has one processor, so each end-to-end class gets its own.</summary>
+    public static IReadOnlyList<Part> Of(Checkout checkout, string feature) =>
+    [
+        .. from job in Shards.Of(checkout).SelectMany(shard => shard.Jobs).OfType<TestJob>()
+           where job.Kernel != Kernel.Debian && !job.Needs.HasFlag(Needs.Images)
+           from selected in checkout.ClassesOf(job.Project)
+           where job.Classes.Contains(selected) && ClassSelection.Of(Classes[feature]).Contains(selected)
+           let name = job.Kernel == Kernel.Host ? job.ProjectName
+               : job.Project == Jobs.EndToEnd ? $"{Path.GetFileName(selected.Key)}Tests-kernel" : $"{job.ProjectName}-kernel"
+           group selected.Key by (name, job with { Classes = ClassSelection.All, Needs = job.Needs & Needs.Programs }) into keys
+           let job = keys.Key.Item2 with { Classes = ClassSelection.Of([.. keys]) }
+           orderby job.Kernel descending, job.Needs descending
+           select new Part(keys.Key.name, TimeSpan.FromMinutes(4), job),
+    ];
+}

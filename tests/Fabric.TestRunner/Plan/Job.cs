@@ -1,0 +1,85 @@
+namespace Fabric.TestRunner;
+
+/// <summary>The kernel that a job runs under. A machine that has Open vSwitch's datapath needs no guest, and runs all jobs itself.</summary>
+internal enum Kernel
+{
+    /// <summary>This machine's, with the userspace datapath.</summary>
+    Host,
+
+    /// <summary>User-Mode Linux, with the kernel datapath.</summary>
+    Uml,
+
+    /// <summary>Debian's own in QEMU, with the kernel datapath.</summary>
+    Debian,
+}
+
+/// <summary>One process of a part, in namespaces of its own.</summary>
+/// <param name="Project">The folder of the project that must be built, from the root.</param>
+internal abstract record Job(string Project, Kernel Kernel)
+{
+    /// <summary>Its program starts what <see cref="Outside"/> asks for.</summary>
+    public const string OutsideProject = "tests/Fabric.KubernetesApi";
+
+    public string ProjectName => Path.GetFileName(Project);
+
+    /// <summary>What must be built or installed besides the project.</summary>
+    public Needs Needs { get; init; }
+
+    /// <summary>The option of scripts/test-kernel.sh that starts Kubernetes outside the guest; null if the job needs none.</summary>
+    public string? Outside { get; init; }
+}
+
+/// <summary>Tests of one project.</summary>
+internal sealed record TestJob(string Project, Kernel Kernel, ClassSelection Classes) : Job(Project, Kernel)
+{
+    /// <summary>A further condition in the syntax of <c>dotnet test --filter</c>.</summary>
+    public string? Condition { get; init; }
+
+    /// <summary>Whether it is no failure if the condition selects no test.</summary>
+    public bool MayBeEmpty { get; init; }
+}
+
+/// <summary>A project's program, which counts as one test that passes with the exit code 0.</summary>
+internal sealed record ProgramJob(string Project, Kernel Kernel, params IReadOnlyList<string> Arguments) : Job(Project, Kernel);
+
+/// <summary>In the order in which they are built.</summary>
+[Flags]
+internal enum Needs
+{
+    None = 0,
+
+    /// <summary>Every project of the solution, so that the analyzers see all code.</summary>
+    Solution = 1,
+    Plugin = 2,
+    Agent = 4,
+    Cli = 8,
+    Ui = 16,
+    Images = 32,
+    Package = 64,
+    EarlierAgents = 128,
+    Arm64 = 256,
+    Programs = Plugin | Agent | Cli,
+}
+
+/// <summary>The kinds of part that don't wait for each other. The values are their priorities for nice(1).</summary>
+internal enum Lane
+{
+    /// <summary>A guest can use one processor only, and needs all of it: with a smaller share, its idle daemons leave nothing for the tests.</summary>
+    Guest = -10,
+    Host = 0,
+
+    /// <summary>It gets the time that the others leave.</summary>
+    Background = 5,
+}
+
+/// <summary>Jobs that run one after the other, and have one result. A part of the full tier is a shard.</summary>
+/// <param name="Budget">What it should take on two cores beside other parts. A run reports a part that takes longer, and does not fail.</param>
+internal sealed record Part(string Name, TimeSpan Budget, params IReadOnlyList<Job> Jobs)
+{
+    /// <summary>Whether it needs nothing but processors, and has no deadline to meet.</summary>
+    public bool IsBackground { get; init; }
+
+    public Lane Lane => Jobs.Any(job => job.Kernel != Kernel.Host) ? Lane.Guest : IsBackground ? Lane.Background : Lane.Host;
+
+    public Needs Needs => Jobs.Aggregate(Needs.None, (all, job) => all | job.Needs);
+}

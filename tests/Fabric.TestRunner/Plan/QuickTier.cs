@@ -1,0 +1,31 @@
+using static Fabric.TestRunner.Jobs;
+
+namespace Fabric.TestRunner;
+
+/// <summary>What <c>make test</c> runs: every test without a tier. It never needs User-Mode Linux.</summary>
+internal static class QuickTier
+{
+    public static readonly TimeSpan Budget = TimeSpan.FromMinutes(15);
+
+    private const string Condition = "Tier!=all";
+
+    /// <summary>These start no daemon, and have no deadline to meet.</summary>
+    private static readonly string[] s_background =
+        ["Fabric.History.Tests", "Fabric.Messages.Tests", "Fabric.Policy.Tests", "Fabric.Services.Tests", "Fabric.Simulation", "Fabric.Tidy", "Fabric.TestRunner.Tests"];
+
+    /// <summary>Emulation is slow, so this is the least that shows that a distribution's kernel and its modules take Fabric's flows and rules.</summary>
+    private static readonly Part s_debianKernel =
+        new("debian-kernel", TimeSpan.FromMinutes(6), InGuest(KernelTests).Where("Tier=quick") with { Kernel = Kernel.Debian });
+
+    public static IReadOnlyList<Part> Of(Checkout checkout) =>
+    [
+        s_debianKernel,
+        .. from shard in Shards.EndToEndShards()
+           let classes = ((TestJob)shard.Jobs.Single()).Classes
+           where checkout.ClassesOf(EndToEnd).Any(found => !found.IsSlow && classes.Contains(found))
+           select new Part(shard.Name, TimeSpan.FromMinutes(4), OnHost(EndToEnd, classes).Where(Condition)),
+        .. from project in checkout.TestProjects.Except([EndToEnd, KernelTests])
+           let job = OnHost(project).Where(Condition)
+           select new Part(job.ProjectName, TimeSpan.FromMinutes(3), job) { IsBackground = s_background.Contains(job.ProjectName) },
+    ];
+}

@@ -1,0 +1,73 @@
+using static Fabric.TestRunner.Jobs;
+
+namespace Fabric.TestRunner;
+
+/// <summary>The full tier. A new test project joins the shard <c>unit</c> by itself, and a new end-to-end class the shard <c>pods</c>.</summary>
+internal static class Shards
+{
+    public static readonly TimeSpan Budget = TimeSpan.FromMinutes(90);
+
+    private const string Bench = "bench/Fabric.Bench", Simulation = "tests/Fabric.Simulation";
+
+    /// <summary>The end-to-end classes that make sense on the kernel datapath only.</summary>
+    private static readonly string[] s_encryption = ["Encryption/Encrypt*"], s_cluster = ["UserCluster/*"];
+
+    /// <summary>A class belongs to the first shard that selects it.</summary>
+    private static readonly (string Name, int Minutes, Needs Needs, string[] Classes)[] s_endToEnd =
+    [
+        ("install", 20, Needs.Images, ["Checks/Check", "Helm/Helm", "OvsInPod"]),
+        ("operations", 20, Needs.Images, ["DocumentedOperation", "Flannel/FlannelMigration", "Kubelet"]),
+        ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "KubeletService", "Egress/KubeletEgress"]),
+        ("packages", 10, Needs.Images | Needs.Package | Needs.Arm64, ["Image", "Package", "Arm64"]),
+        ("upgrade", 10, Needs.EarlierAgents, ["Upgrade", "Checks/DryRun"]),
+        ("policies", 15, Needs.None, ["*Policy*", "FlowRecord"]),
+        ("services", 15, Needs.None, ["*Service*", "KubeProxy*", "FloatingAddress", "Egress/*"]),
+        ("routing", 15, Needs.None, ["Routing/*"]),
+        ("compatibility", 15, Needs.EarlierAgents, ["OvsCni/*", "Multus/*", "Flannel/*", "Linen", "VSwitch", "FurtherInterfaces", "*Network"]),
+        ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
+        ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Trace", "Cause", "Verify"]),
+    ];
+
+    public static IReadOnlyList<Part> Of(Checkout checkout)
+    {
+        Part[] named =
+        [
+            new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images) with { Outside = "--control-plane" }),
+            new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
+            new("kernel-image", Minutes(5), InGuest(EndToEnd, ClassSelection.Of("Encryption/EncryptedImage")).Needing(Needs.Images)),
+            new("kernel-routing", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Routing/Bgp", "Routing/DirectRouting", "Routing/RoutingMode"))),
+            new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
+            new("kernel-pipeline", Minutes(15),
+                InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
+                InGuest(EndToEnd, ClassSelection.Of("Tunnel", "Flannel/Flannel", "NetworkPolicy")),
+                InGuest("tests/Fabric.Linux.Tests", ClassSelection.Of("RouteNetlink")).Where("Tier=kernel")),
+            new("debian-kernel", Minutes(20), InGuest(KernelTests).Where("Tier!=all") with { Kernel = Kernel.Debian }),
+            .. EndToEndShards(),
+            new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui }),
+            new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
+            new("web-ui", Minutes(5), OnHost("tests/Fabric.Browser")),
+            new("agent", Minutes(10), OnHost(NodeTests)),
+            new("stores", Minutes(10), OnHost("tests/Fabric.Cluster.Tests"), OnHost("tests/Fabric.Remoting.Tests")),
+            new("simulation-cluster", Minutes(20), OnHost(Simulation, ClassSelection.Of("Cluster/ClusterSimulation"))) { IsBackground = true },
+            new("simulation-node", Minutes(20), OnHost(Simulation, ClassSelection.Of("Machine/*", "Node/*"))) { IsBackground = true },
+            new("simulation-features", Minutes(20), OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Machine/*", "Node/*"]))) { IsBackground = true },
+            new("lint", Minutes(5), OnHost("tests/Fabric.Tidy"), OnHost("tests/Fabric.TestRunner.Tests"), OnHost("tests/Fabric.Cli.Tests")),
+        ];
+        var others = checkout.TestProjects.Except(named.SelectMany(shard => shard.Jobs).Where(job => job.Kernel == Kernel.Host).Select(job => job.Project));
+        return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))])];
+    }
+
+    /// <summary>The end-to-end shards on the userspace datapath.</summary>
+    public static IEnumerable<Part> EndToEndShards()
+    {
+        string[] taken = [.. s_encryption, .. s_cluster];
+        foreach (var (name, minutes, needs, classes) in s_endToEnd)
+        {
+            yield return new Part(name, Minutes(minutes), OnHost(EndToEnd, new(classes, taken)).Needing(needs));
+            taken = [.. taken, .. classes];
+        }
+        yield return new Part("pods", Minutes(15), OnHost(EndToEnd, new(null, taken)));
+    }
+
+    private static TimeSpan Minutes(int count) => TimeSpan.FromMinutes(count);
+}

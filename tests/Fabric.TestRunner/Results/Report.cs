@@ -1,0 +1,55 @@
+using System.Globalization;
+using System.Text;
+
+namespace Fabric.TestRunner;
+
+/// <summary>Something that took time, and what it should take at most.</summary>
+internal sealed record Timing(string Name, TimeSpan Duration, TimeSpan Budget);
+
+/// <param name="Result">Null if this tree has none.</param>
+internal sealed record ShardStatus(string Shard, string Hash, TimeSpan Budget, PartResult? Result)
+{
+    public string State => Result is null ? "missing" : Result.IsGreen ? "green" : "failed";
+}
+
+/// <summary>The texts of a run.</summary>
+internal static class Report
+{
+    private const int SlowestCount = 5;
+
+    public static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{(int)time.TotalMinutes}:{time.Seconds:00}");
+
+    public static string Count(PartResult result) => $"{result.Passed} passed, {result.Failed} failed, {result.Skipped} skipped";
+
+    /// <summary>A part's line, and below it every skip and every failure.</summary>
+    public static string Of(string part, PartResult result, IReadOnlyList<TestResult> tests)
+    {
+        var text = new StringBuilder($"{part,-28} {Count(result)} ({Format(result.Duration)})\n");
+        foreach (var same in tests.Where(test => test.Outcome == Outcome.Skipped).GroupBy(test => (Class: ClassOf(test.Name), test.Detail)))
+            text.Append($"  skipped {(same.Count() == 1 ? same.First().Name : $"{same.Count()} of {same.Key.Class}")}: {same.Key.Detail}\n");
+        foreach (var test in tests.Where(test => test.Outcome == Outcome.Failed))
+            text.Append($"  FAILED {test.Name}\n    {test.Detail.ReplaceLineEndings("\n    ")}\n");
+        return text.ToString();
+    }
+
+    /// <summary>The longest ones, and all that exceed their budget.</summary>
+    public static string Slowest(string heading, IEnumerable<Timing> timings) => Table(["TIME", "BUDGET", "", heading],
+        timings.OrderByDescending(timing => timing.Duration).Where((timing, rank) => rank < SlowestCount || timing.Duration > timing.Budget)
+            .Select(timing => new[] { Format(timing.Duration), Format(timing.Budget), timing.Duration > timing.Budget ? "over" : "", timing.Name }));
+
+    public static string Shards(IEnumerable<ShardStatus> shards) => Table(["SHARD", "RESULT", "PASSED", "FAILED", "SKIPPED", "TIME", "BUDGET", "ENDED (UTC)"],
+        shards.Select(shard => shard.Result is { } result
+            ? [shard.Shard, shard.State, $"{result.Passed}", $"{result.Failed}", $"{result.Skipped}", Format(result.Duration), Format(shard.Budget),
+                result.Ended.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture)]
+            : new[] { shard.Shard, shard.State, "-", "-", "-", "-", Format(shard.Budget), "-" }));
+
+    private static string ClassOf(string test) => Path.ChangeExtension(test.Split('(')[0], null);
+
+    private static string Table(string[] headings, IEnumerable<string[]> rows)
+    {
+        string[][] lines = [headings, .. rows];
+        int[] widths = [.. headings.Select((_, column) => lines.Max(line => line[column].Length))];
+        return string.Concat(lines.Select(line =>
+            string.Join("  ", line.Zip(widths).Where(cell => cell.Second > 0).Select(cell => cell.First.PadRight(cell.Second))).TrimEnd() + "\n"));
+    }
+}
