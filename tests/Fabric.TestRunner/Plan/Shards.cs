@@ -48,13 +48,18 @@ internal static class Shards
             new("web-ui", Minutes(5), OnHost("tests/Fabric.Browser")),
             new("agent", Minutes(10), OnHost(NodeTests)),
             new("stores", Minutes(10), OnHost("tests/Fabric.Cluster.Tests"), OnHost("tests/Fabric.Remoting.Tests")),
-            new("simulation-cluster", Minutes(20), OnHost(Simulation, ClassSelection.Of("Cluster/ClusterSimulation"))) { IsBackground = true },
-            new("simulation-node", Minutes(20), OnHost(Simulation, ClassSelection.Of("Machine/*", "Node/*"))) { IsBackground = true },
-            new("simulation-features", Minutes(20), OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Machine/*", "Node/*"]))) { IsBackground = true },
             new("lint", Minutes(5), OnHost("tests/Fabric.Tidy"), OnHost("tests/Fabric.TestRunner.Tests"), OnHost("tests/Fabric.Cli.Tests")),
         ];
-        var others = checkout.TestProjects.Except(named.SelectMany(shard => shard.Jobs).Where(job => job.Kernel == Kernel.Host).Select(job => job.Project));
-        return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))])];
+        // They come last: they can use all processors, and so end together with the others.
+        Part[] simulations =
+        [
+            new("simulation-cluster", Minutes(20), OnHost(Simulation, ClassSelection.Of("Cluster/ClusterSimulation"))),
+            new("simulation-node", Minutes(20), OnHost(Simulation, ClassSelection.Of("Machine/*", "Node/*"))),
+            new("simulation-features", Minutes(20), OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Machine/*", "Node/*"]))),
+        ];
+        var others = checkout.TestProjects.Except(named.Concat(simulations).SelectMany(shard => shard.Jobs).Where(job => job.Kernel == Kernel.Host)
+            .Select(job => job.Project));
+        return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))]), .. simulations];
     }
 
     /// <summary>The end-to-end shards on the userspace datapath.</summary>

@@ -23,6 +23,9 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
         ]),
     ];
 
+    /// <summary>Most parts wait for a build. Beside tests with their many threads, it would get a small share of the processors.</summary>
+    private static readonly string[] s_priority = Environment.IsPrivilegedProcess ? ["nice", "-n", "-10"] : [];
+
     private readonly Dictionary<Needs, TaskCompletionSource<bool>> _built = s_steps.ToDictionary(step => step.Needs, _ => new TaskCompletionSource<bool>());
 
     public List<Timing> Timings { get; } = [];
@@ -45,7 +48,8 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
         }
         var began = Stopwatch.GetTimestamp();
         var succeeded = await ChildProcess.SucceedsAsync(
-            [Machine.Script("step"), $"building {name}", "dotnet", "build", solution, "-c", "Release", "-v", "q", "-tl:off", "-clp:ErrorsOnly"], cancellationToken);
+            [.. s_priority, Machine.Script("step"), $"building {name}", "dotnet", "build", solution, "-c", "Release", "-v", "q", "-tl:off", "-clp:ErrorsOnly"],
+            cancellationToken);
         Timings.Add(new Timing($"compiling {name}", Stopwatch.GetElapsedTime(began), TimeSpan.FromMinutes(4)));
         return succeeded;
     }
@@ -57,7 +61,8 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
         {
             var began = Stopwatch.GetTimestamp();
             var succeeded = built == Needs.EarlierAgents
-                ? await BuildEarlierAgentsAsync(command, cancellationToken) : await ChildProcess.SucceedsAsync(command, cancellationToken);
+                ? await BuildEarlierAgentsAsync([.. s_priority, .. command], cancellationToken)
+                : await ChildProcess.SucceedsAsync([.. s_priority, .. command], cancellationToken);
             Timings.Add(new Timing($"building {name}", Stopwatch.GetElapsedTime(began), TimeSpan.FromMinutes(minutes)));
             _built[built].SetResult(succeeded);
         }
