@@ -2,12 +2,13 @@
 # earlier-agents.sh [REVISION]: builds the earlier agents that the upgrade tests run, and prints the variables that name them.
 #
 #   RELEASED_AGENT        the agent of REVISION; by default, of the last release
-#   OLDER_FORMAT_AGENT    an agent that can't read the newest journal format: the same one, or else the last one before that format
+#   OLDER_FORMAT_AGENT    an agent that can't read the newest journal format: the same one, or else that of the last release before that format
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
-last_release=4a22366a
+# The newest first.
+releases=(4a22366a 1709fa84)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/agents
 format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 
@@ -30,12 +31,12 @@ build_agent() (
   install -D -m 755 "$tree/out/fabric-node" "$cache/$1/fabric-node"
 )
 
-released=$(commit_of "${1:-$last_release}")
+released=$(commit_of "${1:-${releases[0]}}")
 newest=$(newest_format <"$format_file")
-older=$released
-if [ "$(git show "$released:$format_file" 2>/dev/null | newest_format)" = "$newest" ]; then
-  older=$(commit_of "$(git log -1 --format=%H -G' Newest = ' "$released" -- "$format_file")^")
-fi
+for revision in "$released" "${releases[@]}"; do
+  older=$(commit_of "$revision")
+  if [ "$(git show "$older:$format_file" 2>/dev/null | newest_format)" != "$newest" ]; then break; fi
+done
 build_agent "$released"
 build_agent "$older"
 echo "RELEASED_AGENT=$cache/$released/fabric-node"
