@@ -12,8 +12,6 @@ internal static class WireGuardMessage
 {
     public const byte GetDevice = 0, SetDevice = 1;
 
-    /// <summary>The size of <c>struct genlmsghdr</c>.</summary>
-
     public const ushort DevicePrivateKey = 3;
 
     private const ushort DeviceIndex = 1, DevicePublicKey = 4, DeviceListenPort = 6, DevicePeers = 8;
