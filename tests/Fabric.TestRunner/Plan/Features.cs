@@ -10,7 +10,7 @@ internal static class Features
     {
         ["bgp"] = ["*Bgp*", "*RoutingSimulation"],
         ["cni"] = ["Cni*", "*Delegat*", "ChainedPlugin", "PrevResult", "*Attachment*", "PodTraffic"],
-        ["egress"] = ["*Egress*"],
+        ["egress"] = ["*Egress*", "KubeProxyNftables"],
         ["encryption"] = ["*Encrypt*"],
         ["flannel"] = ["*Flannel*"],
         ["flow-records"] = ["Traffic/*", "FlowRecord"],
