@@ -10,7 +10,7 @@ public sealed class LanesTests
         var (built, started) = (new TaskCompletionSource(), Channel.CreateUnbounded<char>());
         var ends = "abcd".ToDictionary(name => name, _ => new TaskCompletionSource());
 
-        var run = Lanes.RunAsync(2, ends.Keys.Select(name => (name, name == 'a' ? built.Task : Task.CompletedTask)), name =>
+        var run = Lanes.RunAsync(ends.Keys.Select(name => (name, name == 'a' ? built.Task : Task.CompletedTask)), (_, running) => running.Count < 2, name =>
         {
             started.Writer.TryWrite(name);
             return ends[name].Task;
@@ -30,11 +30,22 @@ public sealed class LanesTests
     }
 
     [Fact]
+    public void Guests_get_half_of_the_processors_and_other_parts_take_their_places_afterwards()
+    {
+        var capacity = new Capacity(2, IsShared: true);
+
+        Assert.True(capacity.Admits(Lane.Guest, [Lane.Host, Lane.Host]));
+        Assert.False(capacity.Admits(Lane.Guest, [Lane.Guest]));
+        Assert.False(capacity.Admits(Lane.Host, [Lane.Guest, Lane.Host, Lane.Host]));
+        Assert.True(capacity.Admits(Lane.Host, [Lane.Host, Lane.Host]));
+    }
+
+    [Fact]
     public async Task A_run_that_is_stopped_starts_nothing_more_and_waits_for_what_runs()
     {
         using var stop = new CancellationTokenSource();
         var (end, started) = (new TaskCompletionSource(), 0);
-        var run = Lanes.RunAsync(1, [(1, Task.CompletedTask), (2, Task.CompletedTask)], item =>
+        var run = Lanes.RunAsync([(1, Task.CompletedTask), (2, Task.CompletedTask)], (_, running) => running.Count == 0, item =>
         {
             started = item;
             return end.Task;

@@ -37,9 +37,10 @@ internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
         var runner = new JobRunner(checkout, machine, _builder, s_resultFolder, isFull ? "all" : "quick");
         var building = _builder.BuildAsync(parts.Aggregate(Needs.None, (all, part) => all | part.Needs), cancellationToken);
         await using var progress = new Timer(_ => ShowProgress(parts.Count), null, s_progressInterval, s_progressInterval);
-        var lanes = parts.GroupBy(part => part.Lane).Select(lane => Lanes.RunAsync(CountOf(lane.Key),
-            lane.Select(part => (part, Task.WhenAll([_builder.WaitAsync(part.Needs), .. kernels[part].Cast<Task>()]))), RunPartAsync, cancellationToken));
-        await Task.WhenAll(lanes.Append(building));
+        var items = parts.Select(part => (part, Task.WhenAll([_builder.WaitAsync(part.Needs), .. kernels[part].Cast<Task>()])));
+        var capacity = new Capacity(Environment.ProcessorCount, IsShared: isFull && parts.Any(part => part.Lane == Lane.Host));
+        await Task.WhenAll(building, Lanes.RunAsync(
+            items, (next, running) => capacity.Admits(next.Lane, [.. running.Select(part => part.Lane)]), RunPartAsync, cancellationToken));
 
         async Task RunPartAsync(Part part)
         {
@@ -53,14 +54,6 @@ internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
             output.Write(Report.Of(part.Name, result, tests));
             ended(part, result);
         }
-
-        // In the full tier, guests get half of the processors. Elsewhere little else runs, or there is one guest only.
-        int CountOf(Lane lane) => lane switch
-        {
-            Lane.Guest => isFull && parts.Any(part => part.Lane == Lane.Host) ? Math.Max(1, Environment.ProcessorCount / 2) : Environment.ProcessorCount,
-            Lane.Host => Environment.ProcessorCount,
-            Lane.Background => 1,
-        };
     }
 
     /// <param name="testBudget">What a single test should take at most.</param>

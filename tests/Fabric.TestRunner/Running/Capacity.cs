@@ -1,0 +1,16 @@
+namespace Fabric.TestRunner;
+
+/// <summary>How many parts run at a time.</summary>
+/// <param name="IsShared">Whether many guests and other parts compete. Then guests get half of the processors, and others take their places afterwards.</param>
+internal sealed record Capacity(int Processors, bool IsShared)
+{
+    public bool Admits(Lane next, IReadOnlyCollection<Lane> running)
+    {
+        var alike = running.Count(lane => lane == next);
+        if (!IsShared)
+            return alike < (next == Lane.Background ? 1 : Processors);
+        // End-to-end tests wait much of the time, so there are more parts than processors.
+        var guests = Math.Max(1, Processors / 2);
+        return running.Count < Processors + guests && (next != Lane.Guest || alike < guests);
+    }
+}
