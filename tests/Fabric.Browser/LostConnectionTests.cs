@@ -5,6 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace Fabric.Browser;
 
 /// <summary>A pod has lost its connection. Somebody who has never seen the page opens it, and has nothing else to find out why and what to do.</summary>
+[Trait("Tier", "all")]
 public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<BrokenPage>
 {
     [SkippableFact]
@@ -49,7 +50,6 @@ public sealed class LostConnectionTests(BrokenPage broken) : IClassFixture<Broke
 
     /// <summary><c>make picture</c> takes it from where this test leaves it.</summary>
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task The_picture_in_the_README_is_small_enough_for_it() => broken.TestAsync("picture", async page =>
     {
         await Expect(page.GetByRole(AriaRole.Group, new() { Name = "Map of the traffic" })).ToContainTextAsync("denied");

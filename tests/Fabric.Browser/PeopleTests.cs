@@ -6,6 +6,7 @@ namespace Fabric.Browser;
 
 /// <summary>How people use the page: without a mouse, and together.</summary>
 [Collection(MadeUpPages.Name)]
+[Trait("Tier", "all")]
 public sealed partial class PeopleTests(MadeUpPage made)
 {
     private const int MostTabs = 60;

@@ -7,6 +7,7 @@ namespace Fabric.Browser;
 
 /// <summary>What holds for each view of the page, whoever looks at it and how.</summary>
 [Collection(MadeUpPages.Name)]
+[Trait("Tier", "all")]
 public sealed class ViewTests(MadeUpPage made)
 {
     /// <summary>An answer that uses the colours of all others.</summary>
@@ -24,7 +25,6 @@ public sealed class ViewTests(MadeUpPage made)
     [SkippableTheory]
     [InlineData(1280, ColorScheme.Light)]
     [InlineData(1024, ColorScheme.Dark)]
-    [Trait("Tier", "all")]
     public async Task Every_view_fits_its_window_and_can_be_read_by_everybody(int width, ColorScheme colors)
     {
         Skip.If(Chromium.Missing is not null, Chromium.Missing);

@@ -5,6 +5,7 @@ namespace Fabric.Browser;
 
 /// <summary>Who gets to see the page, and until when.</summary>
 [Collection(MadeUpPages.Name)]
+[Trait("Tier", "all")]
 public sealed class VisitorTests(MadeUpPage made)
 {
     [SkippableFact]
@@ -32,7 +33,6 @@ public sealed class VisitorTests(MadeUpPage made)
     }
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public async Task The_page_ends_with_the_command_and_says_so()
     {
         Skip.If(Chromium.Missing is not null, Chromium.Missing);

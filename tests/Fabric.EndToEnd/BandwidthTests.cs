@@ -7,7 +7,8 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>The capability bandwidth, served by Fabric itself.</summary>
-public sealed class BandwidthTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class BandwidthTests(CniLab lab)
 {
     private const string Limits = """{"ingressRate": 2000000, "ingressBurst": 1000000, "egressRate": 1000000, "egressBurst": 800000}""";
 

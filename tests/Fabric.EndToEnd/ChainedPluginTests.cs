@@ -5,7 +5,8 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>The CNI project's plugins behind Fabric in a list, as the table in docs/reference/cni.md tells of them.</summary>
-public sealed class ChainedPluginTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class ChainedPluginTests(CniLab lab)
 {
     [SkippableFact]
     public Task Tuning_changes_the_mac_and_packets_pass_with_the_new_one() => lab.TestAsync(async () =>

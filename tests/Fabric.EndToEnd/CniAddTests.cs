@@ -6,8 +6,12 @@ namespace Fabric.EndToEnd;
 
 public sealed class CniLab() : EndToEndLab(1);
 
+[CollectionDefinition(nameof(CniLab))]
+public sealed class CniLabFixture : ICollectionFixture<CniLab>;
+
 /// <summary>ADD with the real binary, the real agent, the real kernel and a real Open vSwitch.</summary>
-public sealed class CniAddTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class CniAddTests(CniLab lab)
 {
     [SkippableFact]
     public Task Add_returns_when_the_port_forwards_and_its_flows_are_in_place() => lab.TestAsync(async () =>

@@ -5,7 +5,8 @@ using Fabric.Messages.Cni;
 namespace Fabric.EndToEnd;
 
 /// <summary>Bad input, other users and broken peers: a precise answer or none, and nothing changed.</summary>
-public sealed class CniBoundaryTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class CniBoundaryTests(CniLab lab)
 {
     [SkippableTheory]
     [InlineData("not JSON", 6)]

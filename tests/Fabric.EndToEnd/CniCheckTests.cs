@@ -2,7 +2,8 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class CniCheckTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class CniCheckTests(CniLab lab)
 {
     [SkippableFact]
     public Task Check_of_a_healthy_attachment_succeeds() => lab.TestAsync(async () =>

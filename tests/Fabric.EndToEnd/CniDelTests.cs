@@ -2,7 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Fabric.EndToEnd;
 
-public sealed class CniDelTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class CniDelTests(CniLab lab)
 {
     [SkippableFact]
     public Task Del_is_repeatable() => lab.TestAsync(async () =>

@@ -3,7 +3,8 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-public sealed class CniGcStatusTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class CniGcStatusTests(CniLab lab)
 {
     [SkippableFact]
     public Task Gc_removes_exactly_the_others_of_its_network() => lab.TestAsync(async () =>

@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace Fabric.EndToEnd;
 
 /// <summary>Addresses from the reference plugin host-local, which the binary runs on the host.</summary>
-public sealed class DelegatedIpamTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class DelegatedIpamTests(CniLab lab)
 {
     /// <summary>The newest that the packaged plugin speaks.</summary>
     private const string Version = "1.0.0";

@@ -85,6 +85,7 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
 }
 
 /// <summary>A Service's address, whatever becomes of the node that answers for it.</summary>
+[Trait("Tier", "all")]
 public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture<FloatingAddressLab>
 {
     internal static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
@@ -111,7 +112,6 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_node_port_answers_at_the_nodes_address_and_not_at_the_virtual_IP() => lab.TestAsync(async () =>
     {
         var owner = await ReadyAsync();
@@ -138,7 +138,6 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Another_node_answers_when_Open_vSwitch_dies() => lab.TestAsync(async () =>
     {
         var broken = await ReadyAsync();
@@ -155,7 +154,6 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_node_that_is_cut_off_lets_go_of_the_address_by_itself() => lab.TestAsync(async () =>
     {
         var lost = await ReadyAsync();
@@ -172,7 +170,6 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_node_that_has_lost_only_the_API_server_hears_from_other_agents_that_the_address_has_moved() => lab.TestAsync(async () =>
     {
         var lost = await ReadyAsync();
@@ -190,7 +187,6 @@ public sealed class FloatingAddressTests(FloatingAddressLab lab) : IClassFixture
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_restart_of_the_agent_moves_nothing_and_a_drain_moves_the_address() => lab.TestAsync(async () =>
     {
         var first = await ReadyAsync();

@@ -10,6 +10,7 @@ using Fabric.Policy;
 namespace Fabric.EndToEnd;
 
 /// <summary>Flow records, and the commands that read them, with real agents and a real API server.</summary>
+[Trait("Tier", "all")]
 public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<FlowRecordTests.Lab>
 {
     private const int Port = 8080;

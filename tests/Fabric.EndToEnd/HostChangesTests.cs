@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class HostChangesLab() : EndToEndLab(2, ("audit-interval", "1h"));
 
 /// <summary>What firewalls, network managers and hands do to a node's network cuts no pod off for longer than a moment.</summary>
+[Trait("Tier", "all")]
 public sealed class HostChangesTests(HostChangesLab lab) : IClassFixture<HostChangesLab>
 {
     [SkippableFact]

@@ -8,6 +8,7 @@ namespace Fabric.EndToEnd;
 public sealed class NodeObjectsLab() : KubernetesLab(3, isStore: false, ("pod-cidr-source", "kubernetes"), ("startup-taint", KubernetesLab.StartupTaint));
 
 /// <summary>Nodes whose Node objects say who they are, with real agents.</summary>
+[Trait("Tier", "all")]
 public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObjectsLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
@@ -24,7 +25,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Tunnels_move_to_the_address_that_a_node_object_gets_after_the_agents_start() => lab.TestAsync(async () =>
     {
         const string Later = "10.90.0.177";
@@ -63,7 +63,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
         }, "conditions and taints", Long));
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Each_node_says_of_itself_what_kubectl_shows() => lab.TestAsync(() => LabWait.UntilAsync(
         async () =>
         {
@@ -76,7 +75,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
         }, "each node's NodeNetwork", Long));
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Kubectl_shows_that_an_agent_is_dead_until_it_lives_again() => lab.TestAsync(async () =>
     {
         var node = lab.Third;
@@ -90,7 +88,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_node_whose_object_is_deleted_is_removed_and_comes_back_with_the_next_object() => lab.TestAsync(async () =>
     {
         var left = lab.NewNode();
@@ -116,7 +113,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_pod_that_lost_its_network_by_an_uninstallation_is_named_by_the_next_agent_until_it_is_deleted() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();
@@ -142,7 +138,6 @@ public sealed class KubernetesTests(NodeObjectsLab lab) : IClassFixture<NodeObje
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_agent_that_starts_while_the_api_is_away_is_a_member_again_and_attaches_from_its_journal() => lab.TestAsync(async () =>
     {
         var node = lab.Second;

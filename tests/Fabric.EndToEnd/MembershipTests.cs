@@ -10,12 +10,12 @@ public sealed class MembershipLab() : EndToEndLab(3, ("lease-duration", "5s"), (
 
 /// <summary>Nodes that stop, die, are drained, removed and installed anew, with real agents.</summary>
 /// <remarks>How long the singletons take to move is tested on simulated time, in Fabric.Cluster.Tests.</remarks>
+[Trait("Tier", "all")]
 public sealed class MembershipTests(MembershipLab lab) : IClassFixture<MembershipLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(90);
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_rolling_restart_of_all_agents_loses_no_packet_and_moves_no_cidr() => lab.TestAsync(async () =>
     {
         var left = await LeftAsync();
@@ -24,7 +24,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_clean_stop_hands_the_singletons_over_at_once() => lab.TestAsync(async () =>
     {
         var holder = await WaitForSingletonsAsync(lab.Nodes);
@@ -42,7 +41,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task The_singletons_node_killed_in_the_middle_of_joins_is_replaced_and_no_cidr_is_given_twice() => lab.TestAsync(async () =>
     {
         var holder = await WaitForSingletonsAsync(lab.Nodes);
@@ -111,7 +109,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_node_that_is_removed_while_it_runs_finds_out_and_is_a_member_again_with_its_cidr() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();
@@ -142,7 +139,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_removed_node_whose_cidr_is_another_nodes_now_gets_a_new_one_and_names_the_pods_on_the_old() => lab.TestAsync(async () =>
     {
         using var node = lab.NewNode();
@@ -173,7 +169,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_reinstalled_node_gets_another_cidr_once_the_old_lease_has_run_out_and_the_old_ones_is_held_until_removed() =>
         lab.TestAsync(async () =>
         {
@@ -198,7 +193,6 @@ public sealed class MembershipTests(MembershipLab lab) : IClassFixture<Membershi
         });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_cluster_cidr_that_is_added_is_routed_to_on_every_node() => lab.TestAsync(async () =>
     {
         var more = Cidr.Parse("10.245.0.0/20");

@@ -5,8 +5,12 @@ namespace Fabric.EndToEnd;
 
 public sealed class DualStackLab() : EndToEndLab(2, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"));
 
+[CollectionDefinition(nameof(DualStackLab))]
+public sealed class DualStackLabFixture : ICollectionFixture<DualStackLab>;
+
 /// <summary>The host's own end of the network, as docs/architecture.md promises it, with the whole agent.</summary>
-public sealed class NetworkingTests(DualStackLab lab) : IClassFixture<DualStackLab>
+[Collection(nameof(DualStackLab))]
+public sealed class NetworkingTests(DualStackLab lab)
 {
     [SkippableFact]
     public Task Node_identity_the_host_reaches_pods_under_its_second_address() => lab.TestAsync(async () =>

@@ -3,7 +3,8 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Overlay packets that were not made by a member's own Open vSwitch reach no pod.</summary>
-public sealed class OverlayGuardTests(DualStackLab lab) : IClassFixture<DualStackLab>
+[Collection(nameof(DualStackLab))]
+public sealed class OverlayGuardTests(DualStackLab lab)
 {
     private const int Vni = 1;
 

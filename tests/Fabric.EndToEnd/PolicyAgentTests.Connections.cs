@@ -9,7 +9,6 @@ public sealed partial class PolicyAgentTests
     private const int HighPort = 50051;
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_restart_of_ovs_vswitchd_lets_no_forbidden_packet_through_and_an_allowed_connection_goes_on() => lab.TestAsync(async () =>
     {
         lab.PutPolicy(Web);

@@ -5,7 +5,6 @@ namespace Fabric.EndToEnd;
 public sealed partial class PolicyAgentTests
 {
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task New_clients_are_let_in_while_a_firewall_keeps_the_agents_from_each_other() => lab.TestAsync(async () =>
     {
         lab.PutPolicy(Web);

@@ -8,7 +8,6 @@ namespace Fabric.EndToEnd;
 public sealed partial class PolicyAgentTests
 {
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task Policies_are_tested_by_the_connections_that_all_nodes_have_seen() => lab.TestAsync(async () =>
     {
         var file = Path.Combine(lab.Second.Ovs.Folder, "policy.yaml");

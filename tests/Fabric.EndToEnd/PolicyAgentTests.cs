@@ -114,6 +114,7 @@ public sealed class PolicyLab() : KubernetesLab(2, isStore: false,
 }
 
 /// <summary>Policies of a Kubernetes API, followed by real agents on two nodes.</summary>
+[Trait("Tier", "all")]
 public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
 {
     private const string Web = "{podSelector: {matchLabels: {app: web}}}";
@@ -177,7 +178,6 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
         node.Namespace.Run("curl", "-s", "http://127.0.0.1:9441/metrics").Contains("\nfabric_policy_watches_pods 1\n", StringComparison.Ordinal);
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_agent_that_is_killed_under_traffic_lets_no_forbidden_packet_through() => lab.TestAsync(async () =>
     {
         lab.PutPolicy(Web);
@@ -214,7 +214,6 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_pod_that_is_attached_while_the_api_is_away_is_closed_until_it_answers() => lab.TestAsync(async () =>
     {
         using var peer = await lab.AttachAsync(lab.Second, "peer-d", "web");

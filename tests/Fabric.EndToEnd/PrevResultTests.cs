@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace Fabric.EndToEnd;
 
 /// <summary>Fabric behind other plugins in a list of plugins.</summary>
-public sealed class PrevResultTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class PrevResultTests(CniLab lab)
 {
     private static readonly JsonNode Earlier = JsonNode.Parse("""
         {

@@ -7,6 +7,7 @@ public sealed class RefusedFlowLab() : KubernetesLab(1, isStore: false,
     ("pod-cidr-source", "kubernetes"), ("service-cidr", "10.96.0.0/12"), ("services", "pods"), ("audit-interval", "1s"));
 
 /// <summary>Flows that a real Open vSwitch refuses, because an operator has limited their table, fail only the object that they belong to.</summary>
+[Trait("Tier", "all")]
 public sealed class RefusedFlowTests(RefusedFlowLab lab) : IClassFixture<RefusedFlowLab>
 {
     private const string Full = "OFPFMFC_TABLE_FULL";

@@ -28,7 +28,6 @@ public sealed partial class ServiceAgentTests
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task While_agents_restart_no_connection_fails_and_after_Open_vSwitch_has_all_is_as_before() => lab.TestAsync(async () =>
     {
         var node = lab.First;

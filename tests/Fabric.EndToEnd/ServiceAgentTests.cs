@@ -30,8 +30,13 @@ public sealed class ServiceAgentLab() : KubernetesLab(2, isStore: false,
         """);
 }
 
+[CollectionDefinition(nameof(ServiceAgentLab))]
+public sealed class ServiceAgentLabFixture : ICollectionFixture<ServiceAgentLab>;
+
 /// <summary>Services of a Kubernetes API, served by real agents.</summary>
-public sealed partial class ServiceAgentTests(ServiceAgentLab lab) : IClassFixture<ServiceAgentLab>
+[Collection(nameof(ServiceAgentLab))]
+[Trait("Tier", "all")]
+public sealed partial class ServiceAgentTests(ServiceAgentLab lab)
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 

@@ -5,8 +5,9 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>A cluster changes over from kube-proxy to the agents, and back.</summary>
+[Collection(nameof(ServiceAgentLab))]
 [Trait("Tier", "all")]
-public sealed class ServiceChangeOverTests(ServiceAgentLab lab) : IClassFixture<ServiceAgentLab>
+public sealed class ServiceChangeOverTests(ServiceAgentLab lab)
 {
     /// <summary>So many that not all get the same of two endpoints by chance.</summary>
     private const int Connections = 12;

@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace Fabric.EndToEnd;
 
 /// <summary>A pod with more than one interface, as Multus makes them.</summary>
-public sealed class SeveralInterfacesTests(CniLab lab) : IClassFixture<CniLab>
+[Collection(nameof(CniLab))]
+public sealed class SeveralInterfacesTests(CniLab lab)
 {
     [SkippableFact]
     public Task A_second_interface_attaches_and_the_first_one_s_default_route_stays() => lab.TestAsync(async () =>

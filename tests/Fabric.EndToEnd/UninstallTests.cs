@@ -5,6 +5,7 @@ namespace Fabric.EndToEnd;
 public sealed class UninstallLab() : EndToEndLab(0);
 
 /// <summary><c>fabric-node uninstall</c> on a node where an agent has run, and what a new installation finds.</summary>
+[Trait("Tier", "all")]
 public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLab>
 {
     [SkippableFact]
@@ -59,7 +60,6 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Tier", "all")]
     public Task It_fails_while_the_bridge_is_left_and_takes_its_options_as_the_agent_does(bool fromFile) => lab.TestAsync(async () =>
     {
         using var node = NewNode();

@@ -15,7 +15,7 @@ public sealed class FlowKindTests(KernelLab lab)
     private const string Bridge = "fabt-br";
 
     [SkippableFact]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task The_kernel_datapath_accepts_the_flows_and_groups_of_the_pipeline_document() => lab.RunAsync(() =>
     {
         // Other tests keep the document equal to the code.

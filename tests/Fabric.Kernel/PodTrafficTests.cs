@@ -16,7 +16,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task Pods_reach_each_other_on_one_node_and_across_nodes(bool v6) => lab.RunAsync(async () =>
     {
         foreach (var client in lab.Nodes.Select(lab.ClientOn))
@@ -39,7 +39,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task Pods_reach_the_outside_under_their_nodes_address(bool v6) => lab.RunAsync(async () =>
     {
         foreach (var node in lab.Nodes)
@@ -48,7 +48,7 @@ public sealed partial class PodTrafficTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.Families), MemberType = typeof(Cases))]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task Full_size_packets_bulk_transfers_and_fragments_pass(bool v6) => lab.RunAsync(async () =>
     {
         var mtu = Client.Added!.Json["interfaces"]![1]!["mtu"]!.GetValue<int>();

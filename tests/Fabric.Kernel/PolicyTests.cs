@@ -9,7 +9,7 @@ public sealed class PolicyTests(KernelLab lab)
     private static readonly bool[] s_families = [false, true];
 
     [SkippableFact]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task An_ingress_policy_admits_only_its_peers_and_ports() => lab.RunAsync(async () =>
     {
         var (server, name) = (lab.ServerOn(lab.First), KernelLab.ServerName(lab.First));

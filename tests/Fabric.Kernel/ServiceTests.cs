@@ -8,7 +8,7 @@ public sealed class ServiceTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "quick")]
     public Task Pods_the_node_and_outside_clients_reach_local_and_remote_endpoints(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
     {
         var node = lab.NodeOf(proxy);
@@ -96,6 +96,7 @@ public sealed class ServiceTests(KernelLab lab)
 
     [SkippableTheory]
     [MemberData(nameof(Cases.ProxiesAndFamilies), MemberType = typeof(Cases))]
+    [Trait("Debian", "quick")]
     public Task A_LoadBalancer_IP_is_announced_and_keeps_the_clients_address(ServiceProxy proxy, bool v6) => lab.RunAsync(async () =>
     {
         var node = lab.NodeOf(proxy);

@@ -93,6 +93,7 @@ public sealed class AdmissionPolicyLab : IDisposable
     }
 }
 
+[Trait("Tier", "all")]
 public sealed class AdmissionPolicyTests(AdmissionPolicyLab lab) : IClassFixture<AdmissionPolicyLab>
 {
     private const string NetworkIsUp = """{"status": {"conditions": [{"type": "NetworkUnavailable", "status": "False"}]}}""";

@@ -46,6 +46,9 @@ public class UserBridgeLab() : EndToEndLab(1)
     }
 }
 
+[CollectionDefinition(nameof(UserBridgeLab))]
+public sealed class UserBridgeLabFixture : ICollectionFixture<UserBridgeLab>;
+
 /// <summary>A pod whose interface is on a bridge that is not Fabric's.</summary>
 public sealed class UserPod(Pod pod, string members) : IDisposable
 {

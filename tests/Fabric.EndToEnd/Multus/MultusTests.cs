@@ -3,7 +3,8 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Fabric as a delegate of Multus: the networks of a pod's annotation, for configurations of the type fabric-cni.</summary>
-public sealed class MultusTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed class MultusTests(UserBridgeLab lab)
 {
     private const string Capabilities =
         """ "capabilities": {"ips": true, "mac": true, "portMappings": true, "bandwidth": true, "deviceID": true, "infinibandGUID": true} """;

@@ -4,7 +4,8 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The IPAM plugin dhcp, which works on a user's bridge because that carries broadcasts.</summary>
-public sealed class DhcpTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed class DhcpTests(UserBridgeLab lab)
 {
     private const string Plugin = "/usr/lib/cni/dhcp";
 

@@ -5,6 +5,7 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Virtual functions of NICs as pods' interfaces, with ovs-cni's <c>deviceID</c> (docs/reference/compatibility.md).</summary>
+[Trait("Tier", "all")]
 public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<HardwareLab>
 {
     [SkippableFact]
@@ -73,7 +74,6 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task What_somebody_changes_is_repaired_and_the_commands_know_the_port() => lab.TestAsync(async () =>
     {
         var function = lab.NewFunction();
@@ -99,7 +99,6 @@ public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<Hardwa
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_agent_that_is_killed_while_it_attaches_loses_no_function() => lab.TestAsync(async () =>
     {
         var function = lab.NewFunction();

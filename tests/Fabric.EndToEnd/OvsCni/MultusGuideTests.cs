@@ -2,7 +2,8 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.EndToEnd;
 
-public sealed partial class MultusGuideTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed partial class MultusGuideTests(UserBridgeLab lab)
 {
     [SkippableFact]
     public Task The_guides_network_attachment_puts_a_pod_on_the_VLAN() => lab.TestAsync(async () =>

@@ -4,7 +4,8 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Pods that ovs-cni has attached, and what it needs to delete those that Fabric has attached.</summary>
-public sealed class OvsCniHandoverTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed class OvsCniHandoverTests(UserBridgeLab lab)
 {
     private const string Notes = "/var/lib/cni/ovs-cni/cache";
 

@@ -4,7 +4,8 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Configurations of ovs-cni, as its users have them (docs/reference/compatibility.md).</summary>
-public sealed class OvsCniTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed class OvsCniTests(UserBridgeLab lab)
 {
     [SkippableFact]
     public Task An_access_port_is_made_as_ovs_cni_makes_it() => lab.TestAsync(async () =>

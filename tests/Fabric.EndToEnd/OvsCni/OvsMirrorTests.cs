@@ -4,7 +4,8 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>ovs-cni's mirror plugins, behind a port in the plugins' list.</summary>
-public sealed class OvsMirrorTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+public sealed class OvsMirrorTests(UserBridgeLab lab)
 {
     private const string Access = "\"bridge\": \"br1\", \"vlan\": 100";
 

@@ -4,7 +4,9 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Pods' ports on bridges that are not Fabric's stay as they were asked for, whatever happens to them.</summary>
-public sealed class UserBridgeRepairTests(UserBridgeLab lab) : IClassFixture<UserBridgeLab>
+[Collection(nameof(UserBridgeLab))]
+[Trait("Tier", "all")]
+public sealed class UserBridgeRepairTests(UserBridgeLab lab)
 {
     private const string Access = "\"bridge\": \"br1\", \"vlan\": 100";
 
@@ -56,7 +58,6 @@ public sealed class UserBridgeRepairTests(UserBridgeLab lab) : IClassFixture<Use
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task The_port_comes_back_after_restarts_of_open_vswitch_and_of_the_agent() => lab.TestAsync(async () =>
     {
         using var pod = await lab.AddPodAsync(Access);
@@ -84,7 +85,6 @@ public sealed class UserBridgeRepairTests(UserBridgeLab lab) : IClassFixture<Use
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task An_agent_that_is_killed_while_it_attaches_leaves_nothing_or_all() => lab.TestAsync(async () =>
     {
         for (var round = 0; round < 6; round++)
@@ -120,7 +120,6 @@ public sealed class UserBridgeRepairTests(UserBridgeLab lab) : IClassFixture<Use
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_lost_journal_is_rebuilt_with_the_port() => lab.TestAsync(async () =>
     {
         using var pod = await lab.AddPodAsync(Access);

@@ -5,6 +5,7 @@ namespace Fabric.Kernel;
 public sealed class EgressIpTests(KernelLab lab)
 {
     [SkippableFact]
+    [Trait("Debian", "quick")]
     public Task Selected_pods_of_both_nodes_leave_under_the_egress_IPs() => lab.RunAsync(async () =>
     {
         const string V4 = "10.90.0.199", V6 = "fd00:90::199";

@@ -6,7 +6,7 @@ namespace Fabric.Kernel;
 public sealed class EncryptedPodTests(EncryptedPodTests.StrictLab lab) : IClassFixture<EncryptedPodTests.StrictLab>
 {
     [SkippableFact]
-    [Trait("Tier", "quick")]
+    [Trait("Debian", "all")]
     public Task Pods_of_a_strict_cluster_talk_in_both_families_and_the_underlay_sees_no_plaintext() => lab.TestAsync(async () =>
     {
         await EncryptedNodes.AwaitModeAsync(lab.Nodes, EncryptionMode.Strict);

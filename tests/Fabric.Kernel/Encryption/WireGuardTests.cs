@@ -8,6 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Kernel;
 
 [Collection(nameof(WireGuardContract))]
+[Trait("Debian", "quick")]
 public sealed class WireGuardOverIpv6Tests : WireGuardContract
 {
     protected override async Task RunOnBenchAsync(Func<WireGuardBench, Task> test, string name)

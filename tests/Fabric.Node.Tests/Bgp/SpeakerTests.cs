@@ -25,6 +25,7 @@ public sealed class SpeakerTests : IDisposable
     private BgpPlan _applied = BgpPlan.None;
 
     [SkippableTheory]
+    [Trait("Tier", "all")]
     [InlineData("address: 10.90.0.254, peerASN: 4200000001, localASN: 4200000002", "local as 4200000001; neighbor 10.90.0.1 as 4200000002;", Pods4)]
     [InlineData("address: 'fd00:90::fe', localASN: 65001", "local as 64512; neighbor fd00:90::1 as 65001;", Pods6)]
     [InlineData("address: 10.90.0.254, peerASN: 65001, localASN: 65001", "local as 65001; neighbor 10.90.0.1 as 65001; direct;", Pods4)]

@@ -15,16 +15,14 @@ internal static class QuickTier
 
     /// <summary>Emulation is slow, so this is the least that shows that a distribution's kernel and its modules take Fabric's flows and rules.</summary>
     private static readonly Part s_debianKernel =
-        new("debian-kernel", TimeSpan.FromMinutes(6), InGuest(KernelTests).Where("Tier=quick") with { Kernel = Kernel.Debian });
+        new("debian-kernel", TimeSpan.FromMinutes(6), InGuest(KernelTests).Where("Debian=quick") with { Kernel = Kernel.Debian });
 
     public static IReadOnlyList<Part> Of(Checkout checkout) =>
     [
         s_debianKernel,
-        .. from shard in Shards.EndToEndShards()
-           let classes = ((TestJob)shard.Jobs.Single()).Classes
-           where checkout.ClassesOf(EndToEnd).Any(found => !found.IsSlow && classes.Contains(found))
-           select new Part(shard.Name, TimeSpan.FromMinutes(4), OnHost(EndToEnd, classes).Where(Condition)),
+        new("end-to-end", TimeSpan.FromMinutes(8), OnHost(EndToEnd, Shards.UserspaceClasses).Where(Condition)),
         .. from project in checkout.TestProjects.Except([EndToEnd, KernelTests])
+           where checkout.ClassesOf(project).Any(found => !found.IsSlow)
            let job = OnHost(project).Where(Condition)
            select new Part(job.ProjectName, TimeSpan.FromMinutes(3), job) { IsBackground = s_background.Contains(job.ProjectName) },
     ];

@@ -15,15 +15,18 @@ internal static class Shards
     /// <summary>A class belongs to the first shard that selects it.</summary>
     private static readonly (string Name, int Minutes, Needs Needs, string[] Classes)[] s_endToEnd =
     [
-        ("install", 20, Needs.Images, ["Checks/Check", "Helm/Helm", "OvsInPod"]),
-        ("operations", 20, Needs.Images, ["DocumentedOperation", "Flannel/FlannelMigration", "Kubelet"]),
+        ("check", 20, Needs.Images, ["Checks/Check"]),
+        ("operations", 20, Needs.Images, ["DocumentedOperation"]),
+        ("install", 15, Needs.Images, ["Helm/Helm", "OvsInPod"]),
+        ("migration", 15, Needs.Images, ["Flannel/FlannelMigration", "Kubelet"]),
         ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "KubeletService", "Egress/KubeletEgress"]),
         ("packages", 10, Needs.Images | Needs.Package | Needs.Arm64, ["Image", "Package", "Arm64"]),
-        ("upgrade", 10, Needs.EarlierAgents, ["Upgrade", "Checks/DryRun"]),
+        ("upgrade", 10, Needs.EarlierAgents, ["*Upgrade", "Checks/DryRun"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecord"]),
-        ("services", 15, Needs.None, ["*Service*", "KubeProxy*", "FloatingAddress", "Egress/*"]),
+        ("services", 15, Needs.None, ["*Service*", "KubeProxy*"]),
+        ("addresses", 15, Needs.None, ["FloatingAddress", "DualStackAddress", "Egress/*"]),
         ("routing", 15, Needs.None, ["Routing/*"]),
-        ("compatibility", 15, Needs.EarlierAgents, ["OvsCni/*", "Multus/*", "Flannel/*", "Linen", "VSwitch", "FurtherInterfaces", "*Network"]),
+        ("compatibility", 15, Needs.EarlierAgents, ["OvsCni/*", "Multus/*", "Flannel/*", "Linen", "VSwitch*", "FurtherInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
         ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Trace", "Cause", "Verify"]),
     ];
@@ -41,7 +44,7 @@ internal static class Shards
                 InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
                 InGuest(EndToEnd, ClassSelection.Of("Tunnel", "Flannel/Flannel", "NetworkPolicy")),
                 InGuest("tests/Fabric.Linux.Tests", ClassSelection.Of("RouteNetlink")).Where("Tier=kernel")),
-            new("debian-kernel", Minutes(20), InGuest(KernelTests).Where("Tier!=all") with { Kernel = Kernel.Debian }),
+            new("debian-kernel", Minutes(15), InGuest(KernelTests).Where("(Debian=quick|Debian=all)") with { Kernel = Kernel.Debian }),
             .. EndToEndShards(),
             new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui }),
             new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
@@ -62,10 +65,13 @@ internal static class Shards
         return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))]), .. simulations];
     }
 
+    /// <summary>The end-to-end classes that run on the userspace datapath.</summary>
+    public static ClassSelection UserspaceClasses => new(null, [.. s_encryption, .. s_cluster]);
+
     /// <summary>The end-to-end shards on the userspace datapath.</summary>
-    public static IEnumerable<Part> EndToEndShards()
+    private static IEnumerable<Part> EndToEndShards()
     {
-        string[] taken = [.. s_encryption, .. s_cluster];
+        var taken = UserspaceClasses.Excluded;
         foreach (var (name, minutes, needs, classes) in s_endToEnd)
         {
             yield return new Part(name, Minutes(minutes), OnHost(EndToEnd, new(classes, taken)).Needing(needs));
