@@ -4,13 +4,13 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Paths to peers that are watched by BFD: seen, lost and healed.</summary>
+[Trait("Tier", "all")]
 public sealed class BfdTests
 {
     [SkippableFact]
     public Task A_path_comes_up_is_lost_with_the_underlay_and_heals() => WatchAsync("vxlan", ipv6Underlay: false);
 
     [SkippableTheory]
-    [Trait("Tier", "all")]
     [InlineData("vxlan", true)]
     [InlineData("geneve", false)]
     [InlineData("gre", false)]

@@ -19,6 +19,7 @@ public sealed class JournalFaultLab() : EndToEndLab(1, ("metrics-address", "127.
 }
 
 /// <summary>A journal that can't be written, while pods are attached.</summary>
+[Trait("Tier", "all")]
 public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<JournalFaultLab>
 {
     private static readonly TimeSpan s_soon = TimeSpan.FromSeconds(60);
@@ -56,7 +57,6 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Tier", "all")]
     public Task An_agent_that_starts_on_a_full_or_read_only_disk_deletes_pods_and_goes_on_once_it_can_write(bool isReadOnly) => lab.TestAsync(async () =>
     {
         var node = lab.First;
@@ -90,7 +90,6 @@ public sealed class JournalFaultTests(JournalFaultLab lab) : IClassFixture<Journ
     });
 
     [SkippableFact]
-    [Trait("Tier", "all")]
     public Task A_journal_that_is_overwritten_under_the_agent_is_replaced_and_pods_keep_their_connections() => lab.TestAsync(async () =>
     {
         var node = lab.First;

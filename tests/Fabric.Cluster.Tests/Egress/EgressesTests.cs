@@ -44,6 +44,7 @@ public sealed class EgressesTests
     }
 
     [Fact]
+    [Trait("Tier", "all")]
     public void When_all_numbers_are_given_the_refusal_says_so()
     {
         for (var i = 0; i < EgressNumber.Max; i++)

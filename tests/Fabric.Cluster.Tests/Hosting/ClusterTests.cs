@@ -180,6 +180,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     });
 
     [Fact]
+    [Trait("Tier", "all")]
     public void A_thousand_nodes_that_join_at_once_are_a_few_commits_of_at_most_a_mebibyte() => SimulatedLoop.Run(async time =>
     {
         const int Nodes = 1_000;

@@ -12,6 +12,7 @@ public sealed class ManifestTests
     [InlineData("fabric-etcd-store.yaml")]
     [InlineData("fabric-kind.yaml")]
     [InlineData("fabric-without-kube-proxy.yaml")]
+    [Trait("Tier", "all")]
     public void One_file_is_enough(string file)
     {
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);

@@ -25,6 +25,7 @@ public sealed class FlannelLab : KubernetesLab
 }
 
 /// <summary>The kernel's VXLAN devices play flannel's nodes.</summary>
+[Trait("Tier", "all")]
 public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
 {
     private const int Mtu = 1430, Port = 8080;

@@ -13,17 +13,21 @@ internal static class QuickTier
     private static readonly string[] s_background =
         ["Fabric.History.Tests", "Fabric.Messages.Tests", "Fabric.Policy.Tests", "Fabric.Services.Tests", "Fabric.Simulation", "Fabric.Tidy", "Fabric.TestRunner.Tests"];
 
+    /// <summary>These wait for daemons much of the time. At the end of a run they would leave the processors idle.</summary>
+    private static readonly string[] s_first = ["Fabric.Cluster.Tests", "Fabric.Node.Tests", "Fabric.Remoting.Tests"];
+
     /// <summary>Emulation is slow, so this is the least that shows that a distribution's kernel and its modules take Fabric's flows and rules.</summary>
     private static readonly Part s_debianKernel =
-        new("debian-kernel", TimeSpan.FromMinutes(6), InGuest(KernelTests).Where("Debian=quick") with { Kernel = Kernel.Debian });
+        new("debian-kernel", TimeSpan.FromMinutes(8), InGuest(KernelTests).Where("Debian=quick") with { Kernel = Kernel.Debian });
 
     public static IReadOnlyList<Part> Of(Checkout checkout) =>
     [
         s_debianKernel,
-        new("end-to-end", TimeSpan.FromMinutes(8), OnHost(EndToEnd, Shards.UserspaceClasses).Where(Condition)),
+        new("end-to-end", TimeSpan.FromMinutes(9), OnHost(EndToEnd, Shards.UserspaceClasses).Where(Condition)),
         .. from project in checkout.TestProjects.Except([EndToEnd, KernelTests])
            where checkout.ClassesOf(project).Any(found => !found.IsSlow)
            let job = OnHost(project).Where(Condition)
-           select new Part(job.ProjectName, TimeSpan.FromMinutes(3), job) { IsBackground = s_background.Contains(job.ProjectName) },
+           orderby s_first.Contains(job.ProjectName) descending
+           select new Part(job.ProjectName, TimeSpan.FromMinutes(6), job) { IsBackground = s_background.Contains(job.ProjectName) },
     ];
 }
