@@ -11,15 +11,16 @@ public sealed partial class PolicyAgentTests
     public Task Policies_are_tested_by_the_connections_that_all_nodes_have_seen() => lab.TestAsync(async () =>
     {
         var file = Path.Combine(lab.Second.Ovs.Folder, "policy.yaml");
+        // A label of its own, because the nodes also remember the connections of the other tests.
         await File.WriteAllTextAsync(file, """
             apiVersion: networking.k8s.io/v1
             kind: NetworkPolicy
             metadata: {name: db}
             spec:
-              podSelector: {matchLabels: {app: db}}
+              podSelector: {matchLabels: {app: tested}}
               ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 80}]}]
             """);
-        using var db = new PolicyPodProbe("db-g", await lab.AttachAsync(lab.First, "db-g", "db"));
+        using var db = new PolicyPodProbe("db-g", await lab.AttachAsync(lab.First, "db-g", "tested"));
         using var web = new PolicyPodProbe("web-g", await lab.AttachAsync(lab.Second, "web-g", "web"));
         using var allowed = await web.ConnectAsync(db, 80);
         using var forbidden = await web.ConnectAsync(db, 81);
