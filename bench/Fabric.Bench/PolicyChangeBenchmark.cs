@@ -68,14 +68,19 @@ internal static class PolicyChangeBenchmark
         await fold.WhenFoldedAsync(journal.LastOrdering, default);
         for (var round = -20; round < rounds; round++)
         {
-            (flows, recorded) = (fold.State.Flows, new TaskCompletionSource());
-            var began = TimeProvider.System.GetUtcNow();
+            var (began, before) = (TimeProvider.System.GetUtcNow(), journal.LastOrdering);
             node.Peers.SetPod(MadeUpPolicies.Relabelled((round + 20) / 2, isMember: round % 2 != 0));
             node.State = fold.State;
             await ObserveAsync(host, node.Settle(), fold.State.Policies.SequenceNr + 1);
-            await recorded.Task;
+            DateTimeOffset? confirmed = null;
+            while (confirmed is null)
+            {
+                await recorded.Task.WaitAsync(AskWithin);
+                (flows, recorded) = (fold.State.Flows, new TaskCompletionSource());
+                confirmed = await FindConfirmationAsync(journal, before, began);
+            }
             if (round >= 0)
-                samples.Add(await LastConfirmedAsync(journal) - began);
+                samples.Add(confirmed.Value - began);
         }
         await stop.CancelAsync();
         try
@@ -99,14 +104,16 @@ internal static class PolicyChangeBenchmark
         }), Context());
     }
 
-    private static async Task<DateTimeOffset> LastConfirmedAsync(SqliteNodeJournal journal)
+    /// <summary>Flows are journalled after they are in place, so the event of an earlier change may come during this one.</summary>
+    private static async Task<DateTimeOffset?> FindConfirmationAsync(SqliteNodeJournal journal, long fromOrdering, DateTimeOffset sentSince)
     {
-        await foreach (var e in journal.ReadAllAsync(journal.LastOrdering, default))
+        await foreach (var e in journal.ReadAllAsync(fromOrdering, default))
         {
-            if (NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) && decoded is FlowEvent.FlowsChanged changed)
+            if (NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) && decoded is FlowEvent.FlowsChanged changed
+                && changed.SentAt >= sentSince)
                 return changed.ConfirmedAt;
         }
-        throw new InvalidOperationException("the last event of the journal is not the change of flows");
+        return null;
     }
 
     private static AskContext Context() => new(CorrelationId.None, AskWithin);
