@@ -73,6 +73,15 @@ public sealed class PlanTests
     }
 
     [Fact]
+    public void A_project_with_only_slow_tests_runs_in_the_quick_tier_if_it_is_named()
+    {
+        Assert.DoesNotContain(QuickTier.Of(s_checkout), part => part.Name == "Fabric.Browser");
+
+        var part = Assert.Single(new Request(IsFull: false, null, ["Fabric.Browser"]).Select(s_checkout, s_shards));
+        Assert.Equal(Jobs.OnHost("tests/Fabric.Browser"), Assert.Single(part.Jobs));
+    }
+
+    [Fact]
     public void A_filtered_shard_is_no_shard() => Assert.Empty(new Request(IsFull: true, null, [], "Name~x").Select(s_checkout, s_shards).Intersect(s_shards));
 
     [Theory]

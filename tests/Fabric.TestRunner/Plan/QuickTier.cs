@@ -20,13 +20,15 @@ internal static class QuickTier
     private static readonly Part s_debianKernel =
         new("debian-kernel", TimeSpan.FromMinutes(8), InGuest(KernelTests).Where("Debian=quick") with { Kernel = Kernel.Debian });
 
-    public static IReadOnlyList<Part> Of(Checkout checkout) =>
+    /// <param name="named">Projects that are asked for by name. One that has only slow tests runs those.</param>
+    public static IReadOnlyList<Part> Of(Checkout checkout, params IReadOnlyList<string> named) =>
     [
         s_debianKernel,
         new("end-to-end", TimeSpan.FromMinutes(9), OnHost(EndToEnd, Shards.UserspaceClasses).Where(Condition)),
         .. from project in checkout.TestProjects.Except([EndToEnd, KernelTests])
-           where checkout.ClassesOf(project).Any(found => !found.IsSlow)
-           let job = OnHost(project).Where(Condition)
+           let isSlow = checkout.ClassesOf(project).All(found => found.IsSlow)
+           let job = isSlow ? OnHost(project) : OnHost(project).Where(Condition)
+           where !isSlow || named.Contains(job.ProjectName)
            orderby s_first.Contains(job.ProjectName) descending
            select new Part(job.ProjectName, TimeSpan.FromMinutes(6), job) { IsBackground = s_background.Contains(job.ProjectName) },
     ];

@@ -17,7 +17,7 @@ internal sealed record Request(bool IsFull, string? Feature, IReadOnlyList<strin
             throw new ArgumentException("a feature's tests run with make test, not with make test-all");
         if (Feature is not null && !Features.Classes.ContainsKey(Feature))
             throw new ArgumentException($"there is no feature '{Feature}', but {string.Join(", ", Features.Classes.Keys)}");
-        var parts = IsFull ? shards : Feature is null ? QuickTier.Of(checkout) : Features.Of(checkout, Feature);
+        var parts = IsFull ? shards : Feature is null ? QuickTier.Of(checkout, Names) : Features.Of(checkout, Feature);
         string[] known = [.. parts.Select(part => part.Name).Union(parts.SelectMany(part => part.Jobs).Select(job => job.ProjectName))];
         if (Names.Except(known).FirstOrDefault() is { } unknown)
             throw new ArgumentException($"there is no {(IsFull ? "shard" : "part")} or project '{unknown}', but {string.Join(", ", known)}");
