@@ -42,6 +42,15 @@ public abstract class KubeProxyTests(KubeProxyLab lab, string mode)
             node.Namespace.Run(KubeProxyLab.Program, "--cleanup");
         await ServesAsync(client, peer, "the agents serve");
         await LabWait.UntilAsync(async () => !await NamesRulesAsync(lab.First), "the agent finds no more rules of kube-proxy", Long);
+
+        foreach (var node in lab.Nodes)
+        {
+            node.Options["services"] = "off";
+            await node.CrashAndRestartAsync();
+        }
+        using (lab.StartProxy(lab.First, mode))
+        using (lab.StartProxy(lab.Second, mode))
+            await ServesAsync(client, peer, "kube-proxy serves again");
     });
 
     private static async Task<bool> NamesRulesAsync(EndToEndNode node) =>
