@@ -175,7 +175,6 @@ manifests: ## Render the manifests in k8s/ from the Helm chart (installs Helm an
 
 .PHONY: image
 image: build ## Build the OCI images out/fabric{,-ovs,-frr}-image.tar (IMAGE=, OVS_IMAGE=, FRR_IMAGE= name them), and their SBOMs
-	@$(if $(filter amd64,$(ARCH)),scripts/install-dependencies.sh image)
 	@scripts/image.sh $(ARCH)
 	@scripts/ovs-image.sh $(ARCH)
 	@scripts/frr-image.sh $(ARCH)
@@ -186,7 +185,7 @@ package: build ## Build out/fabric-node_*.deb, a Debian package with agent, CNI 
 
 # For the test runner: image and package, but only if something has changed. Quick compression is enough there.
 IMAGES := $(OUT)/fabric-image.tar $(OUT)/fabric-ovs-image.tar $(OUT)/fabric-frr-image.tar
-PACKED := $(BINARIES) $(wildcard scripts/*.sh packaging/* /var/lib/dpkg/status)
+PACKED := $(BINARIES) $(wildcard scripts/*.sh packaging/*)
 $(IMAGES):
 $(OUT)/.test-images: $(PACKED) $(IMAGES)
 	@$(STEP) 'building the images for $(ARCH)' $(MAKE) image

@@ -1,27 +1,26 @@
 #!/usr/bin/env bash
-# Builds out/fabric-frr-image.tar, an OCI image of this machine's FRR and packaging/fabric-frr, and its SBOM out/fabric-frr-image.spdx.json.
-# "scripts/frr-image.sh arm64" takes Debian's FRR for that architecture, and writes into out/arm64.
+# Builds out/fabric-frr-image.tar, an OCI image of Debian's FRR and packaging/fabric-frr, and its SBOM out/fabric-frr-image.spdx.json.
+# "scripts/frr-image.sh arm64" does the same in out/arm64.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/oci.sh
 
-need_packages frr libpam-modules busybox-static
-
 new_image fabric-frr
 printf 'frr:x:100:101::/:/sbin/nologin\n' >>"$root/etc/passwd"
 printf 'frr:x:101:\nfrrvty:x:102:frr\n' >>"$root/etc/group"
-mkdir -p "$root"/{etc/frr,etc/pam.d,var/run,var/tmp}
-# vtysh looks for the daemons' sockets there.
-ln -s /run/fabric/frr "$root/var/run/frr"
+mkdir -p "$root"/{etc/frr,etc/pam.d,var/tmp}
+# vtysh and mgmtd's clients look for the sockets there.
+ln -s /run/fabric/frr "$root/run/frr"
+# The root file system is read-only.
+ln -s /var/tmp "$root/var/lib/frr"
 touch "$root/etc/frr/vtysh.conf"
 # Debian's vtysh asks PAM. The mode of the sockets' directory already decides who may use it.
 permit=/lib/$triplet/security/pam_permit.so
 printf '%s required %s\n' auth "$permit" account "$permit" >"$root/etc/pam.d/frr"
-take /usr/lib/frr/{zebra,bgpd,bfdd} /usr/bin/vtysh /bin/busybox "$permit"
-mapfile -t libraries < <(libraries_of "$machine"/usr/lib/frr/{zebra,bgpd,bfdd} "$machine/usr/bin/vtysh")
-take "${libraries[@]}"
-for applet in $(busybox --list); do ln -s /bin/busybox "$root/usr/bin/$applet"; done
-ln -s busybox "$root/bin/sh"
+programs=(/usr/lib/frr/{mgmtd,zebra,bgpd,bfdd} /usr/bin/vtysh)
+mapfile -t libraries < <(libraries_of "${programs[@]/#/$machine}" "$machine$permit")
+take "${programs[@]}" "$permit" "${libraries[@]}"
+take_busybox
 install -m 755 packaging/fabric-frr "$root/usr/bin/"
 
 {

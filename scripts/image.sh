@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds out/fabric-image.tar, an OCI image of what is in out/: the agent, the CNI binary and the command, with the .NET runtime and the
-# libraries that they load, and nothing else: no shell, no package manager. Beside it: out/fabric-image.spdx.json, what it is made of.
+# libraries and CA certificates that they load, and nothing else: no shell, no package manager. Beside it: out/fabric-image.spdx.json, its SBOM.
 # "scripts/image.sh arm64" does the same in out/arm64.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -13,13 +13,20 @@ for program in fabric fabric-node; do ln -s "../lib/fabric/$program" "$root/usr/
 
 # What the programs load by name (TLS, nftables), and what all are linked with. SQLite is in the programs.
 libraries=/usr/lib/$triplet
-need_packages libssl3 libnftables1 libstdc++6 zlib1g
 take "$libraries"/{libssl.so.3,libcrypto.so.3,libnftables.so.1}
 mapfile -t needed < <(libraries_of "$root"/usr/lib/fabric/fabric-{node,ui} "$runtime"/*.so "${taken[@]/#/$machine}")
 take "${needed[@]}"
 
+# The public certificate authorities, where Debian's OpenSSL looks for them.
+authorities=("$machine"/usr/share/ca-certificates/mozilla/*.crt)
+mkdir -p "$root"/{etc/ssl/certs,usr/lib/ssl}
+awk 1 "${authorities[@]}" >"$root/etc/ssl/certs/ca-certificates.crt"
+ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
+ln -s /etc/ssl/certs "$root/usr/lib/ssl/certs"
+taken+=("${authorities[0]#"$machine"}")
+
 assets=(src/Fabric.{Node,Cli,Ui}/obj/project.assets.json)
-if [ -n "$machine" ]; then assets=("$out"/.build/obj/Fabric.{Node,Cli,Ui}/project.assets.json); fi
+if [ "$architecture" != amd64 ]; then assets=("$out"/.build/obj/Fabric.{Node,Cli,Ui}/project.assets.json); fi
 {
   printf 'fabric fabric %s\ndotnet aspnetcore-runtime %s\n' "$version" "$framework"
   debian_packages

@@ -3,7 +3,7 @@
 #
 #   scripts/install-dependencies.sh              installs what is missing of all that make test uses; needs root only if something is
 #   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, bgp, tests, browser, lint (the table below)
-#   scripts/install-dependencies.sh image        installs what goes into the images
+#   scripts/install-dependencies.sh image        installs what unpacks Debian's packages for the images
 #   scripts/install-dependencies.sh arm64        installs what building for arm64 needs
 #   scripts/install-dependencies.sh uml          installs what building User-Mode Linux needs
 #   scripts/install-dependencies.sh emulator     installs what running the programs for arm64 needs
@@ -31,6 +31,7 @@ nodes       ethtool                      ethtool
 nodes       iputils-ping                 ping
 nodes       kmod                         modprobe
 nodes       wireguard-tools              wg
+nodes       util-linux-extra             pivot_root
 nodes       procps                       sysctl
 nodes       containernetworking-plugins  /usr/lib/cni/host-local
 etcd        etcd-server                  etcd
@@ -52,17 +53,11 @@ tests       python3                      /usr/bin/python3
 lint        shellcheck                   shellcheck
 browser     chromium                     chromium
 browser     fonts-dejavu-core            /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
-image       openvswitch-switch           ovs-vswitchd
-image       frr                          /usr/lib/frr/bgpd
-image       nftables                     nft
-image       libnftables1                 libnftables.so.1
-image       iproute2                     ip
-image       kmod                         modprobe
-image       busybox-static               /bin/busybox
+image       mmdebstrap                   mmdebstrap
+image       debian-archive-keyring       /usr/share/keyrings/debian-archive-keyring.gpg
+image       binutils                     readelf
 arm64       gcc-aarch64-linux-gnu        aarch64-linux-gnu-gcc
 arm64       libc6-dev-arm64-cross        /usr/aarch64-linux-gnu/lib/libc.a
-arm64       binutils                     readelf
-arm64       busybox-static               /bin/busybox
 uml         gcc                          gcc
 uml         libc6-dev                    /usr/include/stdlib.h
 uml         bc                           bc

@@ -11,7 +11,8 @@ new_image() {
   root=$work/root
   taken=()
   rm -rf "$work"
-  mkdir -p "$root"/{usr/bin,etc,tmp,run,var/lib}
+  mkdir -p "$root"/{usr/bin,usr/lib,etc,tmp,run,var/lib}
+  ln -s usr/bin usr/lib "$root"
   printf 'root:x:0:0:root:/:/sbin/nologin\n' >"$root/etc/passwd"
   printf 'root:x:0:\n' >"$root/etc/group"
 }
@@ -20,10 +21,20 @@ new_image() {
 take() {
   local file
   for file in "$@"; do
-    [ -e "$machine$file" ] || { echo "image: $file is missing; make install-deps" >&2; return 1; }
+    [ -e "$machine$file" ] || { echo "image: Debian's packages have no $file (scripts/image-packages.sh)" >&2; return 1; }
     mkdir -p "$root$(dirname "$file")"
     cp -Ln "$machine$file" "$root$file"
     taken+=("$file")
+  done
+}
+
+# take_busybox: a shell's basic commands, and some for troubleshooting, unless the image has them already.
+take_busybox() {
+  local applet
+  take /usr/bin/busybox
+  for applet in '[' awk cat chmod chown cp cut date df dmesg du echo env find free grep head hostname id ip kill less ln ls mkdir mount mv netstat pidof \
+    ping ping6 printf ps readlink rm sed sh sleep sort stat tail tar tee test timeout top touch tr traceroute uname uniq vi watch wc xargs; do
+    [ -e "$root/usr/bin/$applet" ] || ln -s busybox "$root/usr/bin/$applet"
   done
 }
 

@@ -8,7 +8,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/oci.sh
 . scripts/programs.sh
 
-need_packages libssl3 libstdc++6 zlib1g
 work=$out/.package
 root=$work/root
 documents=$root/usr/share/doc/fabric-node
@@ -18,7 +17,7 @@ maintainer="${DEBFULLNAME:-Fabric} <${DEBEMAIL:-root@localhost}>"
 # help_of COMMAND…: what its --help prints. Programs for another architecture don't start here; their code for the .NET runtime does.
 help_of() {
   local built=("$out/.build/bin"/*/*/"$1.dll")
-  if [ -n "$machine" ]; then dotnet "${built[0]}" "${@:2}" --help; else "$root/usr/lib/fabric/$1" "${@:2}" --help; fi
+  if [ "$architecture" != amd64 ]; then dotnet "${built[0]}" "${@:2}" --help; else "$root/usr/lib/fabric/$1" "${@:2}" --help; fi
 }
 
 # commands_of COMMAND…: its subcommands, one a line.

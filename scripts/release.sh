@@ -25,7 +25,8 @@ elif ! scripts/test.sh --status; then
 fi
 helm=$(CI=true scripts/install-helm.sh)/helm
 
-rm -rf "$release"
+# A release has today's security updates.
+rm -rf "$release" out/.debian out/arm64/.debian
 mkdir -p "$release"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

@@ -10,7 +10,7 @@ permissions: {}
 jobs:
   build:
     runs-on: ubuntu-24.04
-    # The images are made of this Debian's libraries. test.yaml explains the options.
+    # test.yaml explains the options.
     container:
       image: debian:12
       options: --privileged --cgroupns=host --init --volume /tmp

@@ -2,7 +2,8 @@
 # Sourced by guest.sh: Debian's own kernel in QEMU's software emulation. Both are unpacked into the cache, not installed.
 # shellcheck disable=SC2154,SC2317  # guest.sh sets the variables, and step calls the functions that look unreachable
 
-cache=$(realpath -m "${GUEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/fabric-guest}")
+# The tools use this release's libraries, and on-debian.sh shares the cache with other releases.
+cache=$(realpath -m "${GUEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/fabric-guest}/$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)")
 kernel=$cache/${GUEST_KERNEL:-linux-image-amd64}
 tools=$cache/tools
 
@@ -11,7 +12,9 @@ unpack() {
   local into=$1 debs deb
   debs=$(mktemp -d -p "$work")
   (cd "$debs" && apt-get -qq -o APT::Sandbox::User="$(id -un)" download "${@:2}") || return
-  for deb in "$debs"/*.deb; do dpkg-deb -x "$deb" "$into" || return; done
+  # Debian 13 has moved everything below /usr.
+  mkdir -p "$into"/usr/{bin,lib} && ln -sf -t "$into" usr/bin usr/lib || return
+  for deb in "$debs"/*.deb; do dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink -C "$into" || return; done
 }
 
 # Unpacks a package, and those of its dependencies that this machine lacks.
@@ -28,14 +31,13 @@ fetch_kernel() {
   version=${package#linux-image-}
   rm -rf "$kernel"
   unpack "$kernel" "$package" || return
-  if [ ! -e "$kernel/lib" ]; then ln -s usr/lib "$kernel/lib"; fi
   depmod -b "$kernel" "$version" || return
   mkdir -p "$first"/{bin,modules}
   cp "$tools/bin/busybox" "$first/bin/" || return
   modules=$(modprobe -d "$kernel" -S "$version" -a --show-depends virtio_pci virtio_console 9pnet_virtio 9p overlay |
     awk '$1 == "insmod" && !seen[$2]++ { print $2 }') || return
   for module in $modules; do
-    if [[ $module == *.xz ]]; then xz -dc "$module"; else cat "$module"; fi >"$first/modules/$(basename "${module%.xz}")" || return
+    if [[ $module == *.xz ]]; then "$tools/bin/busybox" xzcat "$module"; else cat "$module"; fi >"$first/modules/$(basename "${module%.xz}")" || return
     basename "${module%.xz}" >>"$first/modules/order"
   done
   archive "$first" >"$work/first.cpio" && mv "$work/first.cpio" "$kernel/first.cpio"

@@ -10,6 +10,8 @@ set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 # shellcheck source=scripts/step.sh
 . "$here/../step.sh"
+# shellcheck source=scripts/debian.sh
+. "$here/../debian.sh"
 
 # The seccomp mode needs Linux 6.16. Once the suite no longer has this series, its newest one is built.
 suite=trixie-backports series=7.2
@@ -42,17 +44,14 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM HUP
 tree=${UML_TREE:-$work/linux}
 
-# shellcheck disable=SC2016  # apt-get expands it
-mirror() { apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sort -u | head -n 1; }
-
 # Uses package lists of its own, so that the machine's sources stay as they are.
 download_source() {
   local packages package options=(-o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=/dev/null
     -o "Dir::State::Lists=$work/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$work" -o "APT::Sandbox::User=$(id -un)")
-  [ -n "$(mirror)" ] || apt-get update -q || true
-  [ -n "$(mirror)" ] || { echo "This machine's package sources name no Debian mirror."; return 1; }
+  [ -n "$(debian_mirror Debian)" ] || apt-get update -q || true
+  [ -n "$(debian_mirror Debian)" ] || { echo "This machine's package sources name no Debian mirror."; return 1; }
   mkdir -p "$work/lists/partial" "$tree"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(mirror) $suite main" >"$work/sources.list"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(debian_mirror Debian) $suite main" >"$work/sources.list"
   apt-get "${options[@]}" -q --error-on=any update || return
   packages=$(apt-cache "${options[@]}" pkgnames linux-source- | sort -V)
   package=$(grep -xF "linux-source-$series" <<<"$packages" || tail -n 1 <<<"$packages")
