@@ -51,23 +51,23 @@ internal sealed class FloatingGuard : IDisposable
         }
     }
 
-    private static string TextOf(HashSet<(string Set, string Element)> elements)
+    internal static string TextOf(HashSet<(string Set, string Element)> elements)
     {
         // "table" before "delete": deleting a table that does not exist would fail.
         var gone = $"table inet {Table}\ndelete table inet {Table}\n";
         return elements.Count == 0 ? gone : gone + $$"""
             table inet {{Table}} {
                 set held4 {
-                    type ipv4_addr;
+                    typeof ip daddr;
                 }
                 set held6 {
-                    type ipv6_addr;
+                    typeof ip6 daddr;
                 }
                 set filtered4 {
-                    type ipv4_addr;
+                    typeof ip daddr;
                 }
                 set filtered6 {
-                    type ipv6_addr;
+                    typeof ip6 daddr;
                 }
                 set open4 {
                     type ipv4_addr . inet_proto . inet_service;

@@ -73,14 +73,14 @@ public static class PodRuleset
         /// <summary>The other sides whose ports the rule itself says. Others have a port each.</summary>
         public void WriteSets(StringBuilder text)
         {
-            foreach (var (isV6, _, suffix) in Families)
+            foreach (var (isV6, word, suffix) in Families)
             {
                 if (Blocks(isV6) is not { Count: > 0 } blocks)
                     continue;
                 // auto-merge: one block may lie in another.
                 text.Append(CultureInfo.InvariantCulture, $"""
                         set rule{Rule.Id}v{suffix} {Open}
-                            type ipv{suffix}_addr
+                            typeof {word} daddr
                             flags interval
                             auto-merge
                             elements = {Open} {string.Join(", ", blocks)} {Close}

@@ -26,13 +26,14 @@ internal sealed class NodeEgressRules : INodeRules
         Validate(spec);
         if (spec.EgressMac is null)
             return;
-        foreach (var (family, _, suffix) in s_families)
+        foreach (var (family, word, suffix) in s_families)
         {
             var own = spec.Egress.Where(e => e.Address.AddressFamily == family).ToArray();
-            WriteSet(text, $"map egress{suffix}", $"mark : ipv{suffix}_addr", own.Select(e => $"{MarkOf(e)} : {e.Address}"));
-            WriteSet(text, $"set egress_kept{suffix}", $"ether_addr . ipv{suffix}_addr", own.Select(e => $"{MacOf(spec, e.Number)} . {e.Address}"));
+            WriteSet(text, $"map egress{suffix}", $"typeof meta mark : {word} saddr", own.Select(e => $"{MarkOf(e)} : {e.Address}"));
+            WriteSet(text, $"set egress_kept{suffix}", $"type ether_addr . ipv{suffix}_addr", own.Select(e => $"{MacOf(spec, e.Number)} . {e.Address}"));
         }
-        WriteSet(text, "map egress_marks", "ether_addr : mark", spec.Egress.DistinctBy(e => e.Number).Select(e => $"{MacOf(spec, e.Number)} : {MarkOf(e)}"));
+        WriteSet(text, "map egress_marks", "typeof ether saddr : meta mark",
+            spec.Egress.DistinctBy(e => e.Number).Select(e => $"{MacOf(spec, e.Number)} : {MarkOf(e)}"));
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain egress_prerouting {Open}
                     type filter hook prerouting priority mangle; policy accept;
@@ -82,7 +83,7 @@ internal sealed class NodeEgressRules : INodeRules
 
     private static void WriteSet(StringBuilder text, string name, string type, IEnumerable<string> elements)
     {
-        text.Append(CultureInfo.InvariantCulture, $"    {name} {Open}\n        type {type};\n");
+        text.Append(CultureInfo.InvariantCulture, $"    {name} {Open}\n        {type};\n");
         var all = string.Join(", ", elements.Order(StringComparer.Ordinal));
         if (all.Length > 0)
             text.Append(CultureInfo.InvariantCulture, $"        elements = {Open} {all} {Close};\n");

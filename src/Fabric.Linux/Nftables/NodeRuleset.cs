@@ -162,7 +162,7 @@ public static class NodeRuleset
 
     private static void WriteSet(StringBuilder text, string name, char suffix, string[] elements, bool isInterval)
     {
-        text.Append(CultureInfo.InvariantCulture, $"    set {name} {Open}\n        type ipv{suffix}_addr;\n");
+        text.Append(CultureInfo.InvariantCulture, $"    set {name} {Open}\n        typeof {(suffix == '4' ? "ip" : "ip6")} daddr;\n");
         if (isInterval)
             // auto-merge: one CIDR may lie in another.
             text.Append("        flags interval;\n        auto-merge;\n");
