@@ -26,6 +26,7 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
     [InlineData("", "Local")]
     [InlineData("local-host remote-host", "Cluster")]
     [InlineData("local-host", "Local")]
+    [InlineData("local-host remote-host", "Local")]
     [InlineData("local remote", "Cluster", true)]
     [InlineData("remote", "Cluster", false, "pod")]
     [InlineData("remote", "Cluster", false, "node")]
@@ -65,7 +66,7 @@ public sealed class KubeProxyComparisonTests(KernelLab lab)
             (probe.Target, row) is ("ClusterIP", { Endpoints: "remote", Policy: "Local" }) or (LoadBalancerIp, { Admitted: not (null or "node") })
                 ? nameof(SocketError.TimedOut) : nameof(SocketError.ConnectionRefused),
         // The answer of a server on the node's own network has to pass the bridge, if the request did.
-        { Client: not "pod" } when row.Endpoints.StartsWith("local-host", StringComparison.Ordinal) && (row.Policy == "Cluster" || probe.Target == "ClusterIP")
+        { Client: not "pod" } when row.Endpoints.StartsWith("local-host", StringComparison.Ordinal) && (row.Policy == "Cluster" || probe.Client == "node")
             => result.Replace("local sees client", "local sees bridge", StringComparison.Ordinal),
         // kube-proxy masquerades these addresses under the policy Cluster. Fabric does so only where the answer would take another way.
         { Client: "pod", Target: "node port" or LoadBalancerIp } => result.Replace("sees gateway", "sees client", StringComparison.Ordinal),

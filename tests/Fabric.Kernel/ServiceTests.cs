@@ -21,6 +21,8 @@ public sealed class ServiceTests(KernelLab lab)
             await Expect.AnswerAsync(name, node.Namespace, service.ClusterIp(v6), Port);
             foreach (var from in (LabNamespace[])[lab.Outside, client.Namespace])
                 await Expect.AnswerAsync(name, from, node.Ip(v6), service.NodePort);
+            if (proxy == ServiceProxy.Fabric && !v6)
+                await Expect.AnswerAsync(name, node.Namespace, "127.0.0.1", service.NodePort, Protocol.Tcp, Protocol.Udp);
             if (server.Node == node)
                 await Expect.AnswerAsync(name, server.Namespace, service.ClusterIp(v6), Port);
 

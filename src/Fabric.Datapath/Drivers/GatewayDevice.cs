@@ -171,17 +171,21 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
             OthersNetworks = [.. plan.Lans.Select(ToNetwork)],
         };
-        if (_table.Write(NodeRuleset.Render(request.Features.Aggregate(spec, (rules, feature) => feature.AddRules(rules)))))
+        spec = request.Features.Aggregate(spec, (rules, feature) => feature.AddRules(rules));
+        // Without this setting nothing leaves 127.0.0.1 for a pod. It is on only while the rules keep pods' packets to that network out.
+        var localnet = $"net/ipv4/conf/{request.Interface}/route_localnet";
+        if (!spec.TranslatesLoopback)
+            _settings.Set(localnet, "0", changes);
+        if (_table.Write(NodeRuleset.Render(spec)))
             changes.Add("nft table inet fabric replaced");
-        HostPorts(request, changes);
+        if (spec.TranslatesLoopback)
+            _settings.Set(localnet, "1", changes);
+        HostPorts(request);
     }
 
     /// <summary>What host ports need besides their rules. It comes after them, so that no datagram finds the old way again.</summary>
-    private void HostPorts(GatewayRequest request, ImmutableArray<string>.Builder changes)
+    private void HostPorts(GatewayRequest request)
     {
-        // Else nothing leaves 127.0.0.1 for a pod. The rules keep pods' packets to that network out.
-        if (request.HostPorts.Any(p => !p.Pod.IsV6))
-            _settings.Set($"net/ipv4/conf/{request.Interface}/route_localnet", "1", changes);
         var added = request.HostPorts.Except(_hostPorts).Where(p => p.Port.Protocol == "udp").ToArray();
         if (added.Length > 0)
         {

@@ -28,6 +28,8 @@ public sealed record FeatureSet
 
     public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
 
+    public bool HasLocalhostNodePorts { get; init; }
+
     public ImmutableArray<Cidr> NotMasqueraded { get; init; } = [];
 
     public int MinConntrackEntries { get; init; }
@@ -46,7 +48,7 @@ public sealed record FeatureSet
 
     public ImmutableArray<HostFeature> NewHostFeatures() =>
     [
-        ServiceHostSetup.Feature(ServiceCidrs, NodePortCidrs, MinConntrackEntries),
+        ServiceHostSetup.Feature(ServiceCidrs, NodePortCidrs, HasLocalhostNodePorts, MinConntrackEntries),
         EgressHostSetup.Of,
         RoutingHostSetup.Feature(),
         _ => new TrafficHostSetup(RecordsTraffic),

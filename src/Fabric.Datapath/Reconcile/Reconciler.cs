@@ -71,6 +71,9 @@ public sealed class Reconciler
     /// <summary>Whether Open vSwitch has been brought in step since the session came up.</summary>
     public bool IsInStep => _switch is { IsConnected: true, BridgeFault: null } && !_needsResync;
 
+    /// <summary>Why the bridge may not forward; null while <see cref="IsInStep"/>.</summary>
+    public string? Outage => IsInStep ? null : $"Open vSwitch does not answer, or is not in sync yet{(Fault is null ? "" : $": {Fault}")}";
+
     /// <summary>Why the last pass failed; null while <see cref="IsInStep"/>, and before the first failure.</summary>
     public string? Fault { get; private set; }
 

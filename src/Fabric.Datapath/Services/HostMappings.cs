@@ -51,15 +51,18 @@ internal sealed class HostMappings
     {
         var portal = ServicePortal.Of(frontend);
         var here = frontend.ExternalPolicy == TrafficPolicy.Local ? frontend.EndpointsBy(TrafficPolicy.Local).ToArray() : [];
-        if (here.Length > 0 && here.All(e => own.Contains(e.Address)))
-            portal = new ServicePortal(here[0].Address, here[0].Port);
+        // The policy Local is for external clients. The node's own connections get all endpoints, which the bridge chooses from.
+        var open = here.Length > 0 && here.All(e => own.Contains(e.Address))
+            ? new ServiceMapping(frontend.Protocol, null, frontend.NodePort, here[0].Address, here[0].Port, ForNode: portal)
+            : new ServiceMapping(frontend.Protocol, null, frontend.NodePort, portal.Address, portal.Port);
         if (frontend.NodePort != 0)
-            yield return new ServiceMapping(frontend.Protocol, null, frontend.NodePort, portal.Address, portal.Port);
+            yield return open;
+        var restricted = ServicePortal.Of(frontend, isRestricted: true);
         foreach (var address in frontend.Addresses.Where(a => a.Kind != ServiceAddressKind.Cluster))
         {
-            var to = address.Kind == ServiceAddressKind.LoadBalancer && frontend.SourceRanges is not null
-                ? ServicePortal.Of(frontend, isRestricted: true) : portal;
-            yield return new ServiceMapping(frontend.Protocol, address.Address, frontend.Port, to.Address, to.Port);
+            yield return address.Kind == ServiceAddressKind.LoadBalancer && frontend.SourceRanges is not null
+                ? new ServiceMapping(frontend.Protocol, address.Address, frontend.Port, restricted.Address, restricted.Port)
+                : open with { Address = address.Address, Port = frontend.Port };
         }
     }
 }

@@ -25,15 +25,15 @@ internal static class ServiceDatagrams
         void Forget(ImmutableArray<ServiceMapping> mappings)
         {
             var own = host.Netlink.ListAddresses().Select(a => a.Address).ToHashSet();
-            var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToNet(), m.Target.IsV6, m.Port), m => m.Target.ToNet());
+            var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToNet(), m.Target.IsV6, m.Port));
             connections.ForgetDatagrams((asked, answering) =>
             {
                 var (isV6, port) = (asked.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6, (ushort)asked.Port);
                 if (IsClusterIp(asked.Address))
                     return !answering.Equals(asked.Address);
-                return targets.TryGetValue((asked.Address, isV6, port), out var target)
-                    || own.Contains(asked.Address) && targets.TryGetValue((null, isV6, port), out target)
-                    ? !answering.Equals(target)
+                var hasNodePorts = IPAddress.IsLoopback(asked.Address) ? setup.HasLocalhostPorts && !isV6 : own.Contains(asked.Address);
+                return targets.TryGetValue((asked.Address, isV6, port), out var mapping) || hasNodePorts && targets.TryGetValue((null, isV6, port), out mapping)
+                    ? !answering.Equals(mapping.Target.ToNet()) && !answering.Equals(mapping.OfNode().Target.ToNet())
                     : IsPortal(answering) && !IsPortal(asked.Address);
             });
         }

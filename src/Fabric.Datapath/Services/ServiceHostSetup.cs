@@ -17,13 +17,19 @@ internal sealed record ServiceHostSetup(
     bool Refuses, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
     : IHostSetup
 {
+    /// <summary>Whether the node reaches its node ports at 127.0.0.0/8 too.</summary>
+    public bool HasLocalhostPorts { get; init; }
+
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayShape.ServiceDestinations(ServiceCidrs)];
 
-    public static HostFeature Feature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, int minConntrackEntries)
+    public static HostFeature Feature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
         return state => new ServiceHostSetup(
-            state.Services.Scope != ServiceScope.Off, mappings.For(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries);
+            state.Services.Scope != ServiceScope.Off, mappings.For(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries)
+        {
+            HasLocalhostPorts = hasLocalhostPorts,
+        };
     }
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec with
@@ -32,6 +38,8 @@ internal sealed record ServiceHostSetup(
         Services = Mappings is not { } mappings ? null : new NodeServices
         {
             Mappings = [.. mappings.Select(MappingOf)],
+            OwnMappings = [.. mappings.Where(m => m.ForNode is not null).Select(m => MappingOf(m.OfNode()))],
+            HasLocalhostPorts = HasLocalhostPorts,
             NodePortNetworks = [.. NodePortCidrs.Select(GatewayDevice.ToNetwork)],
             Masqueraded = [ServicePortal.Client(false).ToNet(), ServicePortal.Client(true).ToNet()],
         },
@@ -57,4 +65,9 @@ internal sealed record ServiceHostSetup(
 
 /// <summary>An address and port outside of the Services' CIDRs at which the node forwards connections to a Service.</summary>
 /// <param name="Address">Null: the node's own addresses.</param>
-public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort);
+/// <param name="ForNode">Where the node's own connections go instead; null: to the same target.</param>
+public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort, ServicePortal? ForNode = null)
+{
+    /// <summary>The mapping of the node's own connections.</summary>
+    public ServiceMapping OfNode() => ForNode is { } portal ? new(Protocol, Address, Port, portal.Address, portal.Port) : this;
+}

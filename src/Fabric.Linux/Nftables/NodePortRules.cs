@@ -40,10 +40,6 @@ internal sealed class NodePortRules : INodeRules
                     type nat hook output priority -90; policy accept;
                     fib daddr type local jump node_ports
                 {Close}
-                chain loopback {Open}
-                    type filter hook prerouting priority raw; policy accept;
-                    iifname "{spec.GatewayDevice}" ip daddr 127.0.0.0/8 drop comment "pods do not reach the node's loopback"
-                {Close}
 
             """);
     }
@@ -51,7 +47,7 @@ internal sealed class NodePortRules : INodeRules
     /// <exception cref="ArgumentException">A mapping can't stand in nft text.</exception>
     private static void Validate(NodeRulesetSpec spec)
     {
-        foreach (var mapping in spec.PortMappings.Concat(spec.Services?.Mappings ?? []))
+        foreach (var mapping in spec.PortMappings.Concat(spec.Services?.Mappings ?? []).Concat(spec.Services?.OwnMappings ?? []))
         {
             if (mapping.Protocol is not ("tcp" or "udp" or "sctp"))
                 throw new ArgumentException($"'{mapping.Protocol}' is not tcp, udp or sctp", nameof(spec));

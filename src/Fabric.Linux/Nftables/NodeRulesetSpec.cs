@@ -59,6 +59,9 @@ public sealed record NodeRulesetSpec
     /// <summary>Further parts of the table. Their rules follow those of the built-in parts.</summary>
     public IReadOnlyList<INodeRules> Extensions { get; init; } = [];
 
+    /// <summary>Whether the rules may send connections to 127.0.0.0/8 to the gateway device, which then needs <c>route_localnet</c>.</summary>
+    public bool TranslatesLoopback => PortMappings.Count > 0 || Services is { HasLocalhostPorts: true };
+
     /// <summary>The built-in parts, which the properties above configure, and then the extensions.</summary>
     internal INodeRules[] Parts =>
     [
@@ -67,6 +70,7 @@ public sealed record NodeRulesetSpec
         new NodeDatapathRules(),
         new NodeServiceRules(),
         new NodePortRules(),
+        new NodeLoopbackRules(),
         .. Extensions,
     ];
 }

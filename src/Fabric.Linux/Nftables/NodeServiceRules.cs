@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
@@ -9,6 +10,9 @@ internal sealed class NodeServiceRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
+    /// <summary>Begins the names of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
+    private const string Own = "own_";
+
     private static readonly (AddressFamily Family, string Word, char Suffix, string NeverPorts)[] s_families =
         [(AddressFamily.InterNetwork, "ip", '4', "127.0.0.0/8"), (AddressFamily.InterNetworkV6, "ip6", '6', "{ ::1, fe80::/10 }")];
 
@@ -17,35 +21,21 @@ internal sealed class NodeServiceRules : INodeRules
     {
         if (spec.Services is not { } services)
             return;
-        foreach (var (family, _, suffix, _) in s_families)
-        {
-            var mappings = services.Mappings.Where(m => m.Target.AddressFamily == family).ToLookup(m => m.Address is null);
-            WriteMap(text, $"services{suffix}", $"ipv{suffix}_addr . inet_proto . inet_service", suffix, mappings[false]);
-            WriteMap(text, $"service_ports{suffix}", "inet_proto . inet_service", suffix, mappings[true]);
-        }
-        text.Append(CultureInfo.InvariantCulture, $"    chain services {Open}\n");
-        foreach (var (family, word, suffix, never) in s_families)
-        {
-            text.Append(CultureInfo.InvariantCulture,
-                $"        dnat {word} to {word} daddr . meta l4proto . th dport map @services{suffix}\n");
-            string[] networks = [.. services.NodePortNetworks.Where(n => n.BaseAddress.AddressFamily == family).Select(n => n.ToString()).Distinct()];
-            if (networks.Length == 0 && services.NodePortNetworks.Count > 0)
-                continue;
-            var only = networks.Length == 0 ? "" : $" {word} daddr {Open} {string.Join(", ", networks)} {Close}";
-            text.Append(CultureInfo.InvariantCulture,
-                $"        fib daddr type local {word} daddr != {never}{only} dnat {word} to meta l4proto . th dport map @service_ports{suffix}\n");
-        }
+        string[] prefixes = services.OwnMappings.Count > 0 ? [Own, ""] : [""];
+        foreach (var prefix in prefixes)
+            WriteLookup(text, prefix, prefix == Own ? services.OwnMappings : services.Mappings, services.NodePortNetworks);
+        var output = prefixes.Select(prefix => $"jump {prefix}services").Concat(services.HasLocalhostPorts
+            ? prefixes.Select(prefix => $"ip daddr 127.0.0.0/8 dnat ip to meta l4proto . th dport map @{prefix}service_ports4") : []);
         // Pods' connections are translated in the bridge, and come from there as those to somebody else. Before kube-proxy's chains, because a connection is
         // translated once.
         text.Append(CultureInfo.InvariantCulture, $"""
-                {Close}
                 chain services_prerouting {Open}
                     type nat hook prerouting priority dstnat - 10; policy accept;
                     iifname != "{spec.GatewayDevice}" jump services
                 {Close}
                 chain services_output {Open}
                     type nat hook output priority -110; policy accept;
-                    jump services
+                    {string.Join("\n        ", output)}
                 {Close}
 
             """);
@@ -55,6 +45,30 @@ internal sealed class NodeServiceRules : INodeRules
         from source in chain == NodeChain.Postrouting ? spec.Services?.Masqueraded ?? [] : []
         let word = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
         select $"oifname != \"{spec.GatewayDevice}\" {word} saddr {source} masquerade";
+
+    /// <summary>The maps of some mappings, and the chain that translates by them.</summary>
+    private static void WriteLookup(StringBuilder text, string prefix, IReadOnlyList<NodePortMapping> all, IReadOnlyList<IPNetwork> nodePortNetworks)
+    {
+        foreach (var (family, _, suffix, _) in s_families)
+        {
+            var mappings = all.Where(m => m.Target.AddressFamily == family).ToLookup(m => m.Address is null);
+            WriteMap(text, $"{prefix}services{suffix}", $"ipv{suffix}_addr . inet_proto . inet_service", suffix, mappings[false]);
+            WriteMap(text, $"{prefix}service_ports{suffix}", "inet_proto . inet_service", suffix, mappings[true]);
+        }
+        text.Append(CultureInfo.InvariantCulture, $"    chain {prefix}services {Open}\n");
+        foreach (var (family, word, suffix, never) in s_families)
+        {
+            text.Append(CultureInfo.InvariantCulture,
+                $"        dnat {word} to {word} daddr . meta l4proto . th dport map @{prefix}services{suffix}\n");
+            string[] networks = [.. nodePortNetworks.Where(n => n.BaseAddress.AddressFamily == family).Select(n => n.ToString()).Distinct()];
+            if (networks.Length == 0 && nodePortNetworks.Count > 0)
+                continue;
+            var only = networks.Length == 0 ? "" : $" {word} daddr {Open} {string.Join(", ", networks)} {Close}";
+            text.Append(CultureInfo.InvariantCulture,
+                $"        fib daddr type local {word} daddr != {never}{only} dnat {word} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
+        }
+        text.Append("    }\n");
+    }
 
     private static void WriteMap(StringBuilder text, string name, string key, char suffix, IEnumerable<NodePortMapping> mappings)
     {

@@ -12,7 +12,13 @@ public sealed record NodeServices
     /// </summary>
     public IReadOnlyList<NodePortMapping> Mappings { get; init; } = [];
 
-    /// <summary>Which of the node's addresses have these ports; empty: all but loopback and link-local IPv6 ones, which never have them.</summary>
+    /// <summary>Exceptions to <see cref="Mappings"/> for the node's own connections.</summary>
+    public IReadOnlyList<NodePortMapping> OwnMappings { get; init; } = [];
+
+    /// <summary>Whether the node itself also reaches these ports at 127.0.0.0/8. Linux can't route IPv6 packets from ::1 to another device.</summary>
+    public bool HasLocalhostPorts { get; init; }
+
+    /// <summary>Which of the node's addresses have these ports; empty: all. It never includes loopback and link-local IPv6 addresses.</summary>
     public IReadOnlyList<IPNetwork> NodePortNetworks { get; init; } = [];
 
     /// <summary>Sources that no other machine can answer: what leaves the node with them is masqueraded.</summary>

@@ -39,6 +39,8 @@ public static class NodeOptionSpecs
         new("services", "off|pods|all", "The clients for which Fabric replaces kube-proxy: none, pods only, or all (also the node and external clients).",
             "off"),
         new("nodeport-addresses", "CIDR[,…]", "With --services all, the node addresses at which node ports are open.", "", "all but loopback"),
+        new("localhost-nodeports", "on|off",
+            "With --services all, whether a node also reaches its node ports at 127.0.0.1, as with kube-proxy in iptables mode.", "off"),
         new("conntrack-min", "auto|N|off",
             "With --services all, the size to which a smaller conntrack table is raised. off leaves its size and TCP timeouts alone.", "auto",
             "65536 entries per CPU, at least 262144"),

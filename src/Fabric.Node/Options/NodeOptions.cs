@@ -77,11 +77,14 @@ public sealed record NodeOptions
     /// <summary>Which of the node's addresses have node ports, where the bridge serves these; empty: all.</summary>
     public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
 
+    /// <summary>Whether the node also reaches them at 127.0.0.0/8.</summary>
+    public bool HasLocalhostNodePorts { get; init; }
+
     /// <summary>The datapath's features with their share of these options.</summary>
     internal FeatureSet Datapath => new()
     {
         ServiceCidrs = ServiceCidrs, NodePortCidrs = NodePortCidrs, NotMasqueraded = NoMasqueradeCidrs, MinConntrackEntries = MinConntrackEntries,
-        LogsDrops = LoggedDrops != LoggedDrops.Off, RecordsTraffic = FlowRecords is not null,
+        LogsDrops = LoggedDrops != LoggedDrops.Off, RecordsTraffic = FlowRecords is not null, HasLocalhostNodePorts = HasLocalhostNodePorts,
     };
 
     /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>

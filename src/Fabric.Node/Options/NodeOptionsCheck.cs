@@ -49,6 +49,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 _ => ServiceScope.Off,
             },
             NodePortCidrs = _values.Cidrs("nodeport-addresses", required: false),
+            HasLocalhostNodePorts = _values.OneOf("localhost-nodeports", "on", "off") == "on",
             MinConntrackEntries = raw.Text("conntrack-min") switch
             {
                 "off" => 0,

@@ -26,7 +26,7 @@ public sealed partial class KernelLab : EndToEndLab
 
     public KernelLab()
         : base(2, ("cluster-cidr", ClusterCidrs), ("service-cidr", "10.96.0.0/16,fd00:10:96::/112"), ("pod-cidr-source", "kubernetes"),
-            ("underlay-address", ""), ("bfd", "on"), ("log-drops", "all"), ("lease-duration", "60s"), ("log-level", "information")) =>
+            ("underlay-address", ""), ("bfd", "on"), ("log-drops", "all"), ("localhost-nodeports", "on"), ("lease-duration", "60s"), ("log-level", "information")) =>
         HasIpv6Underlay = true;
 
     internal ApiClient Api { get; private set; } = null!;

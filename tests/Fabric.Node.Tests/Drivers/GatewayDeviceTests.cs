@@ -168,6 +168,18 @@ public sealed class GatewayDeviceTests : IDisposable
     }
 
     [SkippableFact]
+    public void The_gateway_routes_loopback_addresses_only_while_a_rule_keeps_pods_from_them()
+    {
+        var setup = new ServiceHostSetup(false, [], [], [], 0);
+        foreach (var isOn in (bool[])[true, false])
+        {
+            Configure(s_request with { Features = [setup with { HasLocalhostPorts = isOn }] });
+            Assert.Equal(isOn ? "1" : "0", Read($"ipv4/conf/{Gateway}/route_localnet"));
+            Assert.Equal(isOn, _host.Run("nft", "list", "table", "inet", "fabric").Contains("ip daddr 127.0.0.0/8 drop", StringComparison.Ordinal));
+        }
+    }
+
+    [SkippableFact]
     public void Without_kube_proxy_the_conntrack_table_is_sized_and_an_operators_values_stay()
     {
         const string Established = "netfilter/nf_conntrack_tcp_timeout_established", CloseWait = "netfilter/nf_conntrack_tcp_timeout_close_wait";

@@ -70,6 +70,45 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
+    public async Task With_the_policy_Local_the_node_itself_reaches_the_servers_on_all_hosts(bool v6)
+    {
+        NeedsLab();
+        var frontend = Frontend(v6, (Node(v6), NodeServer)) with { ExternalPolicy = TrafficPolicy.Local };
+        ServiceEndpoint remote = new(IpAddress.Parse(v6 ? "fd00:30::2" : lab.Node2.Address), NodeServer, EndpointUse.Cluster);
+        await _services.ServeAsync(frontend with { Endpoints = frontend.Endpoints.Add(remote) });
+        var servers = new SortedSet<string>(StringComparer.Ordinal);
+        for (var i = 0; i < 40 && servers.Count < 2; i++)
+            servers.Add((await LabTraffic.AskAsync(lab.Node1.Namespace, Node(v6), NodePort))!.Split(' ')[0]);
+        Assert.Equal(["host1", "host2"], servers);
+    }
+
+    [SkippableFact]
+    public async Task Node_ports_are_open_at_localhost_only_with_the_option()
+    {
+        NeedsLab();
+        const int Port = 30098;
+        var node = lab.Node1.Namespace;
+        var web = Frontend(false, (lab.Pod2A.V4, 8080)) with { NodePort = Port };
+        await _services.ServeAsync(web);
+        Assert.Null(await LabTraffic.AskAsync(node, "127.0.0.1", Port));
+
+        _services.HasLocalhostPorts = true;
+        node.Run("sysctl", "-qw", "net.ipv4.conf.fabt-gw.route_localnet=1");
+        foreach (var (endpoint, sees) in Endpoints(v6: false))
+        {
+            await _services.ServeAsync(Frontend(false, endpoint) with { NodePort = Port });
+            Assert.StartsWith(sees.Split(' ')[0], await LabTraffic.AskAsync(node, "127.0.0.1", Port), StringComparison.Ordinal);
+        }
+        using var server = LabTraffic.ServeDatagrams(lab.Pod2A.Namespace, IPAddress.Any, 7053, "2A");
+        await _services.ServeAsync(Frontend(false, (lab.Pod2A.V4, 7053)) with { Protocol = PolicyPort.Udp, NodePort = Port });
+        Assert.Equal($"2A {lab.Node1.Identity(false)}", await LabTraffic.AskDatagramAsync(node, "127.0.0.1", Port, bytes: 4000));
+        await _services.ServeAsync(Frontend(false) with { Protocol = PolicyPort.Udp, NodePort = Port });
+        Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(node, "127.0.0.1", Port));
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
     public async Task Everybody_reaches_external_addresses_and_a_load_balancers_from_its_source_ranges(bool v6)
     {
         NeedsLab();
@@ -180,7 +219,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
         NeedsLab();
         lab.Node1.Namespace.Ip("address", "replace", "192.0.2.77/32", "dev", "lo");
         lab.Outside.Ip("route", "replace", "192.0.2.77/32", "via", lab.Node1.Address);
-        _services.NodePortNetworks = [IPNetwork.Parse("192.0.2.0/24")];
+        _services.NodePortCidrs = [Cidr.Parse("192.0.2.0/24")];
         // One that kube-proxy's rules do not have.
         await _services.ServeAsync(Frontend(false, (lab.Pod1A.V4, 8080)) with { NodePort = 30099 });
         Assert.StartsWith("1A ", await LabTraffic.AskAsync(lab.Outside, "192.0.2.77", 30099), StringComparison.Ordinal);

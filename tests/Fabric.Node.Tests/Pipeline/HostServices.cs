@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Datapath.Services;
 using Fabric.Entities;
-using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Services;
@@ -20,7 +19,9 @@ internal sealed class HostServices(PipelineLab lab)
     };
 
     /// <summary>Which of the node's addresses have node ports; empty: all.</summary>
-    public ImmutableArray<IPNetwork> NodePortNetworks { get; set; } = [];
+    public ImmutableArray<Cidr> NodePortCidrs { get; set; } = [];
+
+    public bool HasLocalhostPorts { get; set; }
 
     /// <summary>What the node needs for Services, whatever they are.</summary>
     public async Task PrepareAsync()
@@ -60,23 +61,11 @@ internal sealed class HostServices(PipelineLab lab)
             ];
             await connection.ApplyBundleAsync(changes);
         }
-        var mappings = new HostMappings().For(_bridge, ServiceState.Empty.With(frontends, []).With(ServiceScope.All, true))!;
-        node.SetNodeRules(spec => spec with
+        var mappings = new HostMappings().For(_bridge, ServiceState.Empty.With(frontends, []).With(ServiceScope.All, true));
+        var setup = new ServiceHostSetup(Refuses: true, mappings, [], NodePortCidrs, 0) { HasLocalhostPorts = HasLocalhostPorts };
+        node.SetNodeRules(spec => setup.AddRules(spec) with
         {
             ServiceCidrs = [IPNetwork.Parse("10.96.0.0/12"), IPNetwork.Parse("fd00:10:96::/48")],
-            Services = new Linux.Nftables.NodeServices
-            {
-                Mappings =
-                [
-                    .. mappings.Value.Select(m => new NodePortMapping
-                    {
-                        Protocol = m.Protocol == PolicyPort.Udp ? "udp" : "tcp", Port = m.Port, Address = m.Address?.ToNet(),
-                        Target = m.Target.ToNet(), TargetPort = m.TargetPort,
-                    }),
-                ],
-                NodePortNetworks = NodePortNetworks,
-                Masqueraded = [ServicePortal.Client(false).ToNet(), ServicePortal.Client(true).ToNet()],
-            },
         }, true, IPAddress.Parse(lab.Node1.Address), IPAddress.Parse(lab.Node2.Address));
         node.Ovs.Appctl("revalidator/wait");
     }
