@@ -5,8 +5,17 @@ using Fabric.Messages;
 namespace Fabric.Node.Base;
 
 /// <summary>What <c>fabric-node uninstall</c> removes for a feature.</summary>
-/// <param name="PortRemovedAsync">Called for each pod's port that was removed from a bridge that is not Fabric's.</param>
-/// <param name="Folders">Removed in this order if they are empty.</param>
-/// <param name="CleanNodeAsync">Removes what the feature has written on the Node object.</param>
-public sealed record FeatureCleanup(
-    Func<AttachmentId, Task> PortRemovedAsync, ImmutableArray<string> Folders, Func<IKubernetesApi, NodeName, CancellationToken, Task> CleanNodeAsync);
+public sealed record FeatureCleanup
+{
+    /// <summary>Called for each pod's port that was removed from a bridge that is not Fabric's.</summary>
+    public Func<AttachmentId, Task> PortRemovedAsync { get; init; } = _ => Task.CompletedTask;
+
+    /// <summary>Deletes the feature's files. It throws <see cref="IOException"/> if it can't yet.</summary>
+    public Action RemoveFiles { get; init; } = () => { };
+
+    /// <summary>Removed afterwards in this order, if they are empty.</summary>
+    public ImmutableArray<string> Folders { get; init; } = [];
+
+    /// <summary>Removes what the feature has written on the Node object.</summary>
+    public Func<IKubernetesApi, NodeName, CancellationToken, Task> CleanNodeAsync { get; init; } = (_, _, _) => Task.CompletedTask;
+}

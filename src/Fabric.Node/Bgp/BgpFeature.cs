@@ -16,8 +16,16 @@ internal static class BgpFeature
         return options.Speaker == BgpSpeakerKind.Off ? services : services
             .AddSingleton<IBgpSpeaker>(s => options.Speaker == BgpSpeakerKind.Frr
                 ? new FrrSpeaker(options.FrrDirectory, s.GetRequiredService<TimeProvider>()) : new KernelTableSpeaker(options.KernelTable))
+            .AddSingleton(new WatchedPath(options.FrrDirectory))
             .AddSingleton<BgpObjectSource>().AddSingleton<ServiceAddressSource>().AddSingleton<BgpInputReader>()
             .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>()
             .AddSingleton<BgpStatus>().AddFacts<BgpStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<BgpStatus>());
     }
+
+    /// <summary>FRR's sockets, and its configuration with the peers' passwords.</summary>
+    public static FeatureCleanup Cleanup(RawOptions raw) => new()
+    {
+        RemoveFiles = () => FrrFiles.Remove(raw.Text("bgp-dir")!),
+        Folders = [raw.Text("bgp-dir")!],
+    };
 }

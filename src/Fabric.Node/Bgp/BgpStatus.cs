@@ -7,7 +7,7 @@ using Fabric.Node.Endpoints;
 namespace Fabric.Node.Bgp;
 
 /// <summary>BGP in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
-internal sealed class BgpStatus(BgpReconciler reconciler) : IFactSource, IMetricSource
+internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) : IFactSource, IMetricSource
 {
     private const string Condition = "BGPEstablished";
 
@@ -16,7 +16,7 @@ internal sealed class BgpStatus(BgpReconciler reconciler) : IFactSource, IMetric
         var bgp = facts.State.Bgp;
         string[] down = [.. bgp.Sessions.Values.Where(s => s is { IsEstablished: false, State: not BgpSession.Unknown }).Select(s => $"the BGP session with {s} is down: {s.Reason}")];
         string[] faults = [.. reconciler.Faults, .. down];
-        return facts.WithConditions(faults).WithObjectCondition(faults.Length == 0
+        return facts.WithConditions([speaker.Warning, .. faults]).WithObjectCondition(faults.Length == 0
             ? new NodeCondition(Condition, true, "Established", $"{bgp.Sessions.Count} sessions are established")
             : new NodeCondition(Condition, false, reconciler.SpeakerFault is not null ? "SpeakerDown" : down.Length > 0 ? "SessionDown" : "Invalid",
                 string.Join("; ", faults.Take(5))));

@@ -7,6 +7,9 @@ namespace Fabric.Node.Bgp;
 /// <remarks>Called off the event loop, one call at a time. Failures are <see cref="BgpSpeakerException"/>.</remarks>
 internal interface IBgpSpeaker : IDisposable
 {
+    /// <summary>What may keep it from working, such as its version. Any thread.</summary>
+    string? Warning => null;
+
     /// <summary>Changes only what differs, so sessions and routes that stay are not disturbed.</summary>
     /// <param name="former">Exports that routes may still have. They stay valid, so that a route is not withdrawn while its export changes.</param>
     /// <param name="isAudit">Whether to read the speaker's state, and not to trust the last call.</param>

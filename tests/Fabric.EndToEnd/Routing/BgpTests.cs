@@ -234,6 +234,36 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
             && ready.Status == status && ready.Message!.StartsWith(message, StringComparison.Ordinal), $"Ready is {status}", Long);
     });
 
+    [SkippableFact]
+    [Trait("Tier", "all")]
+    public Task A_session_that_is_down_has_the_same_reason_with_each_version_of_FRR_and_its_log_has_no_errors() => lab.TestAsync(async () =>
+    {
+        try
+        {
+            // The first is in the node's subnet. The second is behind its default route, and the third too, without multihop.
+            foreach (var (address, hops, reason) in new[]
+            {
+                ("10.90.0.77", 0, "the router does not answer"), ("10.90.8.77", 3, "the router does not answer"), ("10.90.8.78", 0, "this node has no route"),
+            })
+            {
+                lab.Server.Apply($$"""
+                    apiVersion: fabric.cni.dev/v1alpha1
+                    kind: BGPPeer
+                    metadata: {name: silent}
+                    spec: {nodeSelector: {matchLabels: {rack: r0} }, address: {{address}}, peerASN: 64999, localASN: 65001,
+                      {{(hops > 0 ? $"ebgpMultihop: {hops}" : "")}} }
+                    """);
+                await LabWait.UntilAsync(async () => (await FabricTool.RunAsync(lab.First, "status")).Stdout.Split('\n').Any(
+                    line => line.Contains(address, StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)), $"{address}: {reason}", Long);
+            }
+        }
+        finally
+        {
+            await lab.Api.DeleteAsync(Node.Bgp.Objects.BgpPeerObject.Resource, null, "silent", null, default);
+        }
+        Assert.DoesNotMatch("ERROR|No such command|can't send message", lab.SpeakerOf(lab.First).Log);
+    });
+
     private static string IpOf(int number, bool isV6) => isV6 ? $"2001:db8:7::{number}" : $"192.0.2.{number}";
 
     private static string PrefixOf(int number, bool isV6) => $"{IpOf(number, isV6)}/{(isV6 ? 128 : 32)}";

@@ -6,6 +6,14 @@ namespace Fabric.Lab;
 /// <summary>A node's BGP speaker, run by the script that ships.</summary>
 public sealed class LabFrr : IDisposable
 {
+    /// <summary>No option moves mgmtd's sockets, so each node needs a /run/frr of its own.</summary>
+    private const string Script = """
+        echo $$ >"$1/script.pid"
+        mkdir -p /run/frr
+        mount -t tmpfs fab-t /run/frr
+        exec "$0" "$1" >>"$1/frr.log" 2>&1
+        """;
+
     private readonly LabNamespace _at;
     private readonly IDisposable _cleanup;
     private Process? _script;
@@ -35,7 +43,7 @@ public sealed class LabFrr : IDisposable
             return;
         _script = Process.Start("nsenter",
         [
-            $"--net={_at.NetnsPath}", "--", "sh", "-c", """echo $$ >"$1/script.pid"; exec "$0" "$1" >>"$1/frr.log" 2>&1""",
+            $"--net={_at.NetnsPath}", "--", "unshare", "--mount", "sh", "-ec", Script,
             Path.Combine(LabCheckout.Root, "packaging", "fabric-frr"), Folder,
         ]);
         LabWait.Until(() => _script.HasExited ? throw new LabException("fabric-frr", _script.ExitCode, Log) : IsListening("bgpd") && IsListening("bfdd"),

@@ -35,12 +35,14 @@ internal sealed class FrrSessions(TimeProvider time)
         return sessions.ToImmutable();
     }
 
+    /// <summary>FRR words the same reason differently from version to version.</summary>
     private static string ReasonOf(FrrNeighbor neighbor) => neighbor switch
     {
         { LastResetDueTo: { } cause, LastNotificationReason: { } notification } when cause.Contains("Notification", StringComparison.OrdinalIgnoreCase) =>
             $"{cause}: {notification}",
-        { LastResetDueTo: "Waiting for Peer IPv6 LLA" } => "the router sends no router advertisements on this interface",
-        { LastResetDueTo: null or "Waiting for peer OPEN" or "Waiting for NHT" or "No AFI/SAFI activated for peer" or "Admin. shutdown" } =>
+        { LastResetDueTo: "Waiting for Peer IPv6 LLA" or "Waiting for peer address" } => "the router sends no router advertisements on this interface",
+        { LastResetDueTo: "Waiting for NHT" or "No path to specified Neighbor" } => "this node has no route to the router: check its address, and multihop",
+        { LastResetDueTo: null or "" or "never" or "Waiting for peer OPEN" or "No AFI/SAFI activated for peer" or "Admin. shutdown" } =>
             "the router does not answer: check its address, port and password, and the route to it",
         _ => neighbor.LastResetDueTo,
     };

@@ -11,10 +11,18 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     /// <summary>FRR does not run as root. The directory keeps other users out.</summary>
     private const UnixFileMode FileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
+    private static readonly Version s_minVersion = new(8, 4);
+
     private readonly VtyConnection _bgpd = new(Path.Combine(directory, "bgpd.vty"), time), _bfdd = new(Path.Combine(directory, "bfdd.vty"), time);
     private readonly FrrSessions _sessions = new(time);
     private FrrState? _running;
     private string? _profiles;
+    private Version? _version;
+
+    public string? Warning => WarningFor(_version);
+
+    public static string? WarningFor(Version? version) =>
+        version is not null && version < s_minVersion ? $"FRR {version} is not supported: install {s_minVersion} or later" : null;
 
     public async Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> former, bool isAudit, CancellationToken cancellationToken)
     {
@@ -32,6 +40,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
             refused = await _bfdd.ConfigureAsync(profiles.Split('\n', StringSplitOptions.RemoveEmptyEntries), cancellationToken);
         }
         running ??= FrrState.Parse(await _bgpd.ShowAsync("show running-config", cancellationToken));
+        _version = running.Version ?? _version;
         refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.From(running, wanted), cancellationToken));
         if (refused.Count == 0)
             (_running, _profiles) = (FrrState.Parse(file), profiles);

@@ -5,6 +5,9 @@ namespace Fabric.Node.Bgp.Frr;
 /// <summary>What bgpd is configured with, as far as <see cref="FrrChanges"/> compares it.</summary>
 internal sealed class FrrState
 {
+    /// <summary>Null for a file, and for a version that is no number.</summary>
+    public Version? Version { get; private set; }
+
     public uint? Asn { get; private set; }
 
     /// <summary>The instance's own commands.</summary>
@@ -43,6 +46,9 @@ internal sealed class FrrState
                     break;
                 case [var kind and ("ip" or "ipv6"), "prefix-list", var name, ..]:
                     state.Count($"{kind} prefix-list {name}");
+                    break;
+                case ["frr", "version", var version]:
+                    state.Version = Version.TryParse(version.Split('-', '_', '+')[0], out var number) ? number : null;
                     break;
                 case ["router", "bgp", var asn]:
                     state.Asn = uint.Parse(asn, CultureInfo.InvariantCulture);

@@ -14,7 +14,7 @@ internal static class OvsCniFeature
     /// <summary>ovs-cni's plugins and its marker, with this machine's Open vSwitch and ovs-cni's cache files.</summary>
     public static IServiceCollection AddOvsCni(this IServiceCollection services, NodeOptions options)
     {
-        services.AddOvsCniPlugins()
+        services.AddOvsCniPlugins().AddSingleton(new WatchedPath(OvsCache.Folder))
             .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
             .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetRequiredService<AgentLog>()));
         return options is { Kubernetes: not null, BridgeResources: { } resources } ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
@@ -31,10 +31,12 @@ internal static class OvsCniFeature
         .AddPart<UserPortPolicies>();
 
     /// <summary>The cache files and the marker's resources. The kubelet creates the cache's folder for the DaemonSet, even if ovs-cni never ran.</summary>
-    public static FeatureCleanup Cleanup(RawOptions raw) => new(
-        new OvsCache(OvsCache.Folder, new AgentLog(NullLogger.Instance)).DeleteAsync,
-        [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!],
-        (api, node, token) => raw.Text("bridge-marker") == "on"
+    public static FeatureCleanup Cleanup(RawOptions raw) => new()
+    {
+        PortRemovedAsync = new OvsCache(OvsCache.Folder, new AgentLog(NullLogger.Instance)).DeleteAsync,
+        Folders = [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!],
+        CleanNodeAsync = (api, node, token) => raw.Text("bridge-marker") == "on"
             ? BridgeMarker.RemoveAllAsync(api, node, new BridgeResources(raw.Text("bridge-marker-prefix")!), token)
-            : Task.CompletedTask);
+            : Task.CompletedTask,
+    };
 }
