@@ -27,6 +27,10 @@ internal static unsafe partial class Libc
     public const short PollOut = 4;
     public const int Executable = 1;
     public const int NoHang = 1;
+    public const int NetworkNamespace = 0x40000000;
+    public const nuint GetInterfaceFlags = 0x8913;
+    public const nuint SetInterfaceFlags = 0x8914;
+    public const short InterfaceUp = 1;
 
     public const int SigKill = 9;
     public const int SigPipe = 13;
@@ -97,6 +101,17 @@ internal static unsafe partial class Libc
         public ulong First64;
     }
 
+    /// <summary>struct ifreq for a name of at most eight bytes (netdevice(7)).</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 40)]
+    public struct InterfaceRequest
+    {
+        [FieldOffset(0)]
+        public ulong Name;
+
+        [FieldOffset(16)]
+        public short Flags;
+    }
+
     public const short SpawnSetSigMask = 0x08;
     public const short SpawnSetSigDefault = 0x04;
 
@@ -141,6 +156,12 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "connect", SetLastError = true)]
     public static partial int Connect(int socket, byte* address, uint length);
+
+    [LibraryImport("libc", EntryPoint = "setns", SetLastError = true)]
+    public static partial int SetNamespace(int descriptor, int kind);
+
+    [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
+    public static partial int Control(int socket, nuint request, InterfaceRequest* device);
 
     [LibraryImport("libc", EntryPoint = "sendmsg", SetLastError = true)]
     public static partial nint SendMessage(int socket, MessageHeader* message, int flags);

@@ -32,7 +32,7 @@ internal static class Program
             return Version(call);
         if (CniEnvironment.Fault(call.Command, call.ContainerId, call.NetNs, call.IfName, call.Path) is { } fault)
             return call.Fail(CniErrorCode.InvalidEnvironment, "invalid environment: " + fault);
-        return AgentCall.Run(call);
+        return TopLevelJson.String(stdin, "type") == "loopback" ? LoopbackPlugin.Run(call) : AgentCall.Run(call);
     }
 
     /// <summary>Answers VERSION alone, so that a runtime can probe the binary while no agent runs.</summary>

@@ -40,7 +40,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 await OvsCheck.RunAsync(options, host, parsed.GetValue(installsOvs), time, cancellationToken),
                 .. network.Run(),
                 FirewallCheck.Run(),
-                CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
+                .. CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
             ], network.Underlay);
             Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
             return report.Results.Any(r => r.Status == CheckStatus.Failed) ? 1 : 0;

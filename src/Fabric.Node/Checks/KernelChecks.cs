@@ -35,7 +35,8 @@ internal static class KernelChecks
         return missing.Length == 0
             ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
             : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
-                "install your distribution's extra kernel modules" + (options.Encryption.IsOn ? "" : ", or use the userspace datapath (datapath-type: netdev)"));
+                "install your distribution's extra kernel modules"
+                + (options.Encryption.IsOn ? "" : ", or set options.datapath-type=netdev for the userspace datapath"));
 
         // Built-in code has a folder in /sys/module only if it has parameters, as the tunnels do, and such a kernel may have no /lib/modules.
         bool IsBuiltIn(string module) => module switch { "openvswitch" => hasFamily("ovs_datapath"), "wireguard" => hasFamily(module), _ => false };
@@ -52,7 +53,7 @@ internal static class KernelChecks
         }
         catch (NftablesException e)
         {
-            return CheckResult.Fail(Name, e.Message, "use a kernel with CONFIG_NFT_FIB_INET, CONFIG_NFT_NAT and CONFIG_NFT_MASQ");
+            return CheckResult.Fail(Name, e.Message, "use Linux 5.2 or later with CONFIG_NFT_FIB_INET, CONFIG_NFT_NAT and CONFIG_NFT_MASQ");
         }
     }
 }

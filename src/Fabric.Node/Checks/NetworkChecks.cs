@@ -48,7 +48,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
             options.Encryption.IsOn ? [.. Enumerable.Range(options.Encryption.Port, WireGuardLayout.DeviceCount)] : null);
         return mtu + overhead > path.MtuBytes
             ? CheckResult.Fail(Name, $"pods' packets of {mtu} bytes don't fit through {path.Name}",
-                $"set mtu to auto, or to at most {path.MtuBytes - overhead}")
+                $"set options.mtu to auto, or to at most {path.MtuBytes - overhead}")
             : mtu < MinIpv6Mtu && options.ClusterCidrs.Any(c => c.IsV6)
             ? CheckResult.Fail(Name, $"pods get the MTU {mtu}, and IPv6 needs {MinIpv6Mtu}", $"raise the underlay's MTU to {MinIpv6Mtu + overhead}")
             : CheckResult.Pass(Name, $"pods get {mtu}, through {path.Name}");

@@ -130,6 +130,8 @@ public sealed class CniInstaller(
             if (!File.Exists(path))
                 Install(path, File.ReadAllBytes(other), AtomicFile.Executable);
         }
+        if (Path.Combine(wanted.BinDir!, RuntimeDirectories.Loopback) is var loopback && !File.Exists(loopback))
+            Install(loopback, binary, AtomicFile.Executable);
     }
 
     private void Install(string path, byte[] content, UnixFileMode mode)

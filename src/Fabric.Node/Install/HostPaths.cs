@@ -42,7 +42,8 @@ public sealed class HostPaths
             System.Text.Encoding.UTF8.GetBytes(string.Concat(directories.Select(d => $"{PlaceOf(d.Here, mounts)}\t{d.OnHost}\n"))),
             AtomicFile.Readable);
 
-    private static string? PlaceOf(string directory, string mounts) =>
+    /// <summary>The place of a path of this process, by its <c>/proc/self/mountinfo</c>.</summary>
+    internal static string? PlaceOf(string directory, string mounts) =>
         // Of two file systems at one point, the later covers the earlier.
         mounts.Split('\n').Reverse().Select(line => line.Split(' '))
             .Where(mount => mount.Length > PointField && $"{directory}/".StartsWith($"{mount[PointField].TrimEnd('/')}/", StringComparison.Ordinal))

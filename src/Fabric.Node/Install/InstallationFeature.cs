@@ -9,8 +9,11 @@ namespace Fabric.Node.Install;
 internal static class InstallationFeature
 {
     /// <summary>The CNI binary and its configuration, where the container runtime looks for them.</summary>
-    public static IServiceCollection AddInstallation(this IServiceCollection services, CniInstallation wanted) => services
-        .AddPart(s =>
+    public static IServiceCollection AddInstallation(this IServiceCollection services, CniInstallation wanted)
+    {
+        foreach (var directory in ((string?[])[wanted.BinDir, wanted.ConfDir]).OfType<string>())
+            services.AddSingleton(new WatchedPath(directory));
+        return services.AddPart(s =>
         {
             var state = s.GetRequiredService<StateDirectory>().Path;
             return new CniInstaller(wanted, new InstalledFiles(state), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
@@ -19,6 +22,6 @@ internal static class InstallationFeature
                 Paths = HostPaths.Read(state),
                 ChosenNetwork = new RuntimeLinks(state).ChosenNetwork,
             };
-        })
-        .AddFacts<CniInstaller>();
+        }).AddFacts<CniInstaller>();
+    }
 }

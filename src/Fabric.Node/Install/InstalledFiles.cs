@@ -69,13 +69,16 @@ public sealed class InstalledFiles(string stateDir)
             var content = File.Exists(path) ? File.ReadAllBytes(path) : [];
             var others = AddedBesides(path, content);
             // With a list that calls a plugin which is gone, the runtime would call the node ready and start no pod.
-            if (File.Exists(path) && others is null && !digests.Contains(Digest(content)))
+            var isChanged = File.Exists(path) && others is null && !digests.Contains(Digest(content));
+            // A package or another network plugin has installed its own since.
+            var isAnothers = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
+            if (isChanged && !isAnothers)
             {
                 report($"{name} is left: it has been changed since Fabric wrote it");
                 isAllGone = false;
                 continue;
             }
-            if (AtomicFile.Delete(path))
+            if (!isAnothers && AtomicFile.Delete(path))
             {
                 report($"{name} removed" + (others is not { IsEmpty: false } ? ""
                     : $", and with it what others had added there: {string.Join(", ", others)}; a service mesh adds its plugin to the next network itself"));

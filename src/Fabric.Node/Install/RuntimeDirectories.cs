@@ -9,7 +9,10 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     /// <summary>The name of the network that the runtime is told to give its pods; empty: the first in the order of the files' names.</summary>
     public string Network { get; init; } = "";
 
-    private const string DefaultBinDir = "/opt/cni/bin";
+    /// <summary>Reference plugins that the agent installs where they are missing. containerd calls the first for every pod.</summary>
+    internal const string Loopback = "loopback", Portmap = "portmap";
+
+    internal const string DefaultBinDir = "/opt/cni/bin";
 
     private const string DefaultConfDir = "/etc/cni/net.d";
 
@@ -40,7 +43,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     /// <summary>Of several plugin directories, takes the one that has plugins already, because the runtime needs <c>loopback</c> from there.</summary>
     internal static RuntimeDirectories Of(string runtime, string file, HostTree host, string[] bins, string conf)
     {
-        var bin = bins.FirstOrDefault(b => host.Find($"{b}/loopback") is not null)
+        var bin = bins.FirstOrDefault(b => host.Find($"{b}/{Loopback}") is not null)
             ?? bins.FirstOrDefault(b => host.Find(b) is not null) ?? bins.FirstOrDefault() ?? DefaultBinDir;
         return new RuntimeDirectories($"{runtime}, {file}", Trimmed(bin), Trimmed(conf.Length > 0 ? conf : DefaultConfDir));
     }

@@ -11,9 +11,6 @@ namespace Fabric.Node.Install;
 /// <param name="stateDir">The agent's state directory.</param>
 public sealed class RuntimeLinks(string stateDir)
 {
-    /// <summary>Plugins that runtime and agent use and that another directory of the machine may have: <c>loopback</c> for every pod, and portmap.</summary>
-    private static readonly string[] Needed = ["loopback", "portmap"];
-
     /// <summary>Where distributions put plugins; k3s' own ones are used by k3s only as long as it has its own network.</summary>
     private static readonly string[] PluginDirectories =
         ["/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni", "/var/lib/rancher/k3s/data/cni", "/var/lib/rancher/k3s/data/current/bin"];
@@ -60,8 +57,7 @@ public sealed class RuntimeLinks(string stateDir)
         Point(Conf, found.ConfDir);
         HostPaths.Note(this, mounts, directories);
         AtomicFile.Ensure(Network, Encoding.UTF8.GetBytes(found.Network), AtomicFile.Readable);
-        foreach (var plugin in Needed)
-            Copy(plugin, found.BinDir, host, report);
+        Copy(RuntimeDirectories.Portmap, found.BinDir, host, report);
     }
 
     private void Copy(string plugin, string binDir, HostTree host, Action<string> report)
@@ -74,11 +70,6 @@ public sealed class RuntimeLinks(string stateDir)
             AtomicFile.Ensure(copy, File.ReadAllBytes(host.Find($"{other}/{plugin}")!), AtomicFile.Executable);
             report($"{plugin} is missing in {binDir}; the agent puts the one of {other} there");
         }
-        else
-        {
-            report($"{plugin} is not on this machine" + (plugin == "loopback"
-                ? "; if no pod starts, install the CNI plugins (containernetworking-plugins)" : ", so hostPort has no effect"));
-        }
     }
 
     private static void Point(string link, string target)
@@ -86,9 +77,9 @@ public sealed class RuntimeLinks(string stateDir)
         var there = new FileInfo(link).LinkTarget;
         if (there == target)
             return;
-        // A runtime makes a directory of what it is to mount and does not find.
+        // A runtime makes a directory of what it is to mount and does not find, and an agent may have installed its files there.
         if (there is null && Directory.Exists(link))
-            Directory.Delete(link);
+            Directory.Delete(link, recursive: true);
         File.Delete(link);
         File.CreateSymbolicLink(link, target);
     }

@@ -17,7 +17,7 @@ internal static class UninstallCommand
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
     private static readonly string[] s_shared =
-        ["state-dir", "cni-socket", "admin-socket", "ovs-db", "sysctl-dir", "kubernetes", "node-name", "bridge-marker", "bridge-marker-prefix"];
+        ["state-dir", "cni-socket", "admin-socket", "ovs-db", "sysctl-dir", "kubernetes", "node-name", "bgp-dir", "bridge-marker", "bridge-marker-prefix"];
 
     /// <summary>Defines the command.</summary>
     public static Command Create(Func<RawOptions, IEnumerable<FeatureCleanup>> cleanups, TimeProvider time)

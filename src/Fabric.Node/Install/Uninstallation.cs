@@ -63,8 +63,10 @@ public sealed class Uninstallation(
         }
         await TryAsync(() => kernel.Remove(report));
         await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).SetBack(sysctl, report));
-        await TryAsync(RemoveSockets);
+        foreach (var feature in features)
+            await TryAsync(feature.RemoveFiles);
         await TryAsync(() => RemoveIfEmpty(features.SelectMany(feature => feature.Folders)));
+        await TryAsync(RemoveSockets);
         if (CleanNodeObjectAsync is { } clean)
             await TryAsync(() => clean(report, cancellationToken));
         if (_isAllGone)

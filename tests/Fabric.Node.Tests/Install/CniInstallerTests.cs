@@ -97,6 +97,19 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_missing_loopback_plugin_is_installed_and_one_of_a_package_is_neither_replaced_nor_removed()
+    {
+        await Installer().StepAsync(isReady: true);
+        Assert.Equal("version 1", File.ReadAllText(At("bin", "loopback")));
+
+        File.WriteAllText(At("bin", "loopback"), "the reference plugin");
+        await Installer().StepAsync(isReady: true);
+
+        Assert.True(new InstalledFiles(At("state")).Remove(_ => { }));
+        Assert.Equal("the reference plugin", File.ReadAllText(Assert.Single(Directory.GetFiles(At("bin")))));
+    }
+
+    [Fact]
     public async Task A_fault_is_reported_once_however_long_it_lasts()
     {
         Directory.Delete(At("conf"));

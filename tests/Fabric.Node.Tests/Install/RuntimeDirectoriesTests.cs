@@ -121,20 +121,20 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     [Fact]
     public void The_links_lead_to_the_runtimes_directories_and_plugins_that_are_missing_there_are_copied()
     {
-        Write("/opt/cni/bin/portmap", "the runtime's own");
+        Write("/opt/cni/bin/bridge", "");
         Write("/etc/cni/net.d/some", "");
         Write("/var/lib/rancher/k3s/data/0a1b/bin/cni", "all in one");
         File.CreateSymbolicLink($"{_root}/var/lib/rancher/k3s/data/current", "/var/lib/rancher/k3s/data/0a1b");
-        File.CreateSymbolicLink($"{_root}/var/lib/rancher/k3s/data/0a1b/bin/loopback", "cni");
+        File.CreateSymbolicLink($"{_root}/var/lib/rancher/k3s/data/0a1b/bin/portmap", "cni");
         var links = new RuntimeLinks($"{_root}/state");
-        // As a runtime leaves it that was told to mount a link before it was made.
-        Directory.CreateDirectory(links.Bin);
+        // As a runtime leaves it that was told to mount a link before it was made, and an agent has installed into it.
+        Write("/state/runtime/bin/fabric-cni", "");
         var said = new List<string>();
         for (var i = 0; i < 2; i++)
             links.Write(new RuntimeDirectories("k3s", "/opt/cni/bin", "/etc/cni/net.d"), new HostTree(_root.FullName), "", said.Add);
         Assert.Equal(("/opt/cni/bin", "/etc/cni/net.d"), (new FileInfo(links.Bin).LinkTarget, new FileInfo(links.Conf).LinkTarget));
         Assert.Equal("all in one", File.ReadAllText(Assert.Single(Directory.GetFiles(links.Plugins))));
-        Assert.Contains("loopback is missing in /opt/cni/bin; the agent puts the one of /var/lib/rancher/k3s/data/current/bin there", said);
+        Assert.Contains("portmap is missing in /opt/cni/bin; the agent puts the one of /var/lib/rancher/k3s/data/current/bin there", said);
     }
 
     [Fact]
