@@ -91,6 +91,11 @@ rules:
   - apiGroups: [fabric.cni.dev]
     resources: [bgppeers/status, bgpadvertisements/status]
     verbs: [patch]
+  # The pod and Service CIDRs, for the options that are auto.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [kubeadm-config, kube-proxy, kube-proxy-config]
+    verbs: [get]
   # k-vswitch's settings, and the nodes that still run it (k-vswitch-peers).
   - apiGroups: [""]
     resources: [configmaps]

@@ -54,8 +54,21 @@ public static class LabKubeadm
     /// </summary>
     public static void DescribeControllerManager(LabKubernetes cluster, string clusterCidr)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(cluster.Folder, "kubeadm")).FullName;
-        var file = Path.Combine(folder, "config.yaml");
+        var file = WriteConfiguration(cluster, clusterCidr);
+        var folder = Path.GetDirectoryName(file)!;
+        LabCommand.Run(Program, ["init", "phase", "control-plane", "controller-manager", "--config", file, "--dry-run"],
+            new Dictionary<string, string> { ["KUBEADM_INIT_DRYRUN_DIR"] = folder });
+        var pod = File.ReadAllText(Directory.GetFiles(folder, "kube-controller-manager.yaml", SearchOption.AllDirectories).Single());
+        cluster.Apply(pod.Replace("\nspec:\n", "\nspec:\n  schedulingGates: [{name: lab.example/never}]\n", StringComparison.Ordinal));
+    }
+
+    /// <summary>Creates the ConfigMap <c>kubeadm-config</c>.</summary>
+    public static void UploadConfiguration(LabKubernetes cluster, string clusterCidr) => LabCommand.Run(
+        Program, "init", "phase", "upload-config", "kubeadm", "--config", WriteConfiguration(cluster, clusterCidr), "--kubeconfig", cluster.AdminKubeconfig);
+
+    private static string WriteConfiguration(LabKubernetes cluster, string clusterCidr)
+    {
+        var file = Path.Combine(Directory.CreateDirectory(Path.Combine(cluster.Folder, "kubeadm")).FullName, "config.yaml");
         File.WriteAllText(file, $$"""
             apiVersion: kubeadm.k8s.io/v1beta4
             kind: InitConfiguration
@@ -68,9 +81,6 @@ public static class LabKubeadm
             imageRepository: localhost
             networking: {podSubnet: "{{clusterCidr}}"}
             """);
-        LabCommand.Run(Program, ["init", "phase", "control-plane", "controller-manager", "--config", file, "--dry-run"],
-            new Dictionary<string, string> { ["KUBEADM_INIT_DRYRUN_DIR"] = folder });
-        var pod = File.ReadAllText(Directory.GetFiles(folder, "kube-controller-manager.yaml", SearchOption.AllDirectories).Single());
-        cluster.Apply(pod.Replace("\nspec:\n", "\nspec:\n  schedulingGates: [{name: lab.example/never}]\n", StringComparison.Ordinal));
+        return file;
     }
 }

@@ -7,54 +7,96 @@ namespace Fabric.Kubernetes;
 /// <param name="Source">Where it was found, for messages.</param>
 public sealed record DetectedOption(string Value, string Source);
 
-/// <summary>Finds a cluster's pod and Service CIDRs. The API has an object only for the latter, so most of it comes from command lines.</summary>
+/// <summary>Finds a cluster's pod and Service CIDRs. The API has an object only for the latter, so most of it comes from the components' settings.</summary>
 public sealed class ClusterCidrDetector(IKubernetesReader api)
 {
     public const string Auto = "auto";
 
     private const string ClusterCidr = "cluster-cidr", ServiceCidr = "service-cidr", PodCidrSource = "pod-cidr-source";
 
+    private const int SampledNodes = 5;
+
+    /// <summary>Offers a value for an option; null if the source has none. The first value stays.</summary>
+    private delegate void Add(string option, string? value, string source);
+
     /// <summary>The options that take <see cref="Auto"/>.</summary>
     public static ImmutableArray<string> Options { get; } = [ClusterCidr, ServiceCidr, PodCidrSource];
 
-    /// <summary>What to do about an option that could not be detected.</summary>
-    public static string RemedyFor(string option) => option switch
+    /// <summary>What to set an option to that could not be detected.</summary>
+    public static string ValueFor(string option) => option switch
     {
-        ClusterCidr => "set it to kube-controller-manager's --cluster-cidr, or to an unused CIDR if that assigns no pod CIDRs",
-        ServiceCidr => "set it to kube-apiserver's --service-cluster-ip-range",
-        _ => "set it to kubernetes if the Nodes have spec.podCIDRs, and otherwise to fabric",
+        ClusterCidr => "kube-controller-manager's --cluster-cidr, or to an unused CIDR if that assigns no pod CIDRs",
+        ServiceCidr => "kube-apiserver's --service-cluster-ip-range",
+        _ => "kubernetes if the Nodes have spec.podCIDRs, and otherwise to fabric",
     };
 
     /// <returns>The options that the cluster has a value for, by name.</returns>
     /// <exception cref="KubernetesException">The API server does not answer.</exception>
     public async Task<ImmutableSortedDictionary<string, DetectedOption>> DetectAsync(CancellationToken cancellationToken)
     {
-        var found = ImmutableSortedDictionary.CreateBuilder<string, DetectedOption>(StringComparer.Ordinal);
+        var found = new Dictionary<string, DetectedOption>();
         if (await ServiceCidrsAsync(cancellationToken) is { Length: > 0 } ranges)
             found[ServiceCidr] = new DetectedOption(string.Join(',', ranges), "the ServiceCIDR objects");
-        if (await ComponentAsync("kube-controller-manager", cancellationToken) is { } manager)
+        // What runs comes before what was configured.
+        foreach (var read in (Func<Add, CancellationToken, Task>[])[ReadPodsAsync, ReadK3sAsync, ReadKubeadmAsync, ReadKubeProxyAsync])
         {
-            var allocates = manager.IsOn("allocate-node-cidrs");
-            found[PodCidrSource] = new DetectedOption(allocates ? "kubernetes" : "fabric", manager.Source);
-            if (manager[ClusterCidr] is { } pods)
-                found[ClusterCidr] = new DetectedOption(pods, manager.Source);
-            else if (!allocates)
-                found[ClusterCidr] = new DetectedOption("10.244.0.0/16", $"the default, because {manager.Source} has none");
-            if (!found.ContainsKey(ServiceCidr) && await ComponentAsync("kube-apiserver", cancellationToken) is { } server
-                && server["service-cluster-ip-range"] is { } services)
-                found[ServiceCidr] = new DetectedOption(services, server.Source);
-            return found.ToImmutable();
+            if (found.Count < Options.Length)
+                await read((name, value, source) => _ = value is { Length: > 0 } && found.TryAdd(name, new DetectedOption(value, source)), cancellationToken);
         }
+        return found.ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }
+
+    private static void AddPodCidrs(Add add, string? cidrs, bool isAllocated, string source)
+    {
+        add(PodCidrSource, isAllocated ? "kubernetes" : "fabric", source);
+        add(ClusterCidr, cidrs, source);
+        if (!isAllocated)
+            add(ClusterCidr, "10.244.0.0/16", $"the default, because {source} has none");
+    }
+
+    private async Task ReadPodsAsync(Add add, CancellationToken cancellationToken)
+    {
+        if (await ComponentAsync("kube-controller-manager", cancellationToken) is not { } manager)
+            return;
+        AddPodCidrs(add, manager[ClusterCidr], manager.IsOn("allocate-node-cidrs"), manager.Source);
+        if (await ComponentAsync("kube-apiserver", cancellationToken) is { } server)
+            add(ServiceCidr, server["service-cluster-ip-range"], server.Source);
+    }
+
+    private async Task ReadK3sAsync(Add add, CancellationToken cancellationToken)
+    {
         var nodes = await ListAsync(NodeObject.Resource, new ObjectQuery(LabelSelector: "node-role.kubernetes.io/control-plane"), cancellationToken);
-        if (nodes.Select(node => (Node: node, Flags: ComponentFlags.OfK3sServer(node))).FirstOrDefault(n => n.Flags is not null) is ({ } first, { } k3s))
-        {
-            // k3s takes its defaults from the family of the server's first address.
-            var isV6 = first.AddressesOfNode() is [{ IsV6: true }, ..];
-            found[PodCidrSource] = new DetectedOption("kubernetes", k3s.Source);
-            found[ClusterCidr] = new DetectedOption(k3s[ClusterCidr] ?? (isV6 ? "fd00:42::/56" : "10.42.0.0/16"), k3s.Source);
-            found.TryAdd(ServiceCidr, new DetectedOption(k3s[ServiceCidr] ?? (isV6 ? "fd00:43::/112" : "10.43.0.0/16"), k3s.Source));
-        }
-        return found.ToImmutable();
+        if (nodes.Select(node => (Node: node, Flags: ComponentFlags.OfK3sServer(node))).FirstOrDefault(n => n.Flags is not null) is not ({ } first, { } k3s))
+            return;
+        // k3s takes its defaults from the family of the server's first address.
+        var isV6 = first.AddressesOfNode() is [{ IsV6: true }, ..];
+        AddPodCidrs(add, k3s[ClusterCidr] ?? (isV6 ? "fd00:42::/56" : "10.42.0.0/16"), isAllocated: true, k3s.Source);
+        add(ServiceCidr, k3s[ServiceCidr] ?? (isV6 ? "fd00:43::/112" : "10.43.0.0/16"), k3s.Source);
+    }
+
+    /// <summary>Hosted control planes such as Kamaji's have kubeadm's configuration, but no pods in the cluster.</summary>
+    private async Task ReadKubeadmAsync(Add add, CancellationToken cancellationToken)
+    {
+        if (await ComponentConfiguration.ReadAsync(api, "kubeadm-config", "ClusterConfiguration", cancellationToken) is not { } kubeadm)
+            return;
+        // kubeadm derives both flags from podSubnet, and extraArgs overrides them.
+        var subnet = kubeadm.Text("networking", "podSubnet");
+        var isAllocated = kubeadm.ExtraArgument("controllerManager", "allocate-node-cidrs") is { } given ? given is "true" or "True" or "1" : subnet is not null;
+        AddPodCidrs(add, kubeadm.ExtraArgument("controllerManager", ClusterCidr) ?? subnet, isAllocated, kubeadm.Source);
+        add(ServiceCidr, kubeadm.ExtraArgument("apiServer", "service-cluster-ip-range") ?? kubeadm.Text("networking", "serviceSubnet"), kubeadm.Source);
+    }
+
+    private async Task ReadKubeProxyAsync(Add add, CancellationToken cancellationToken)
+    {
+        var proxy = await ComponentConfiguration.ReadAsync(api, "kube-proxy", "config.conf", cancellationToken)
+            ?? await ComponentConfiguration.ReadAsync(api, "kube-proxy-config", "config", cancellationToken);
+        if (proxy?.Text("clusterCIDR") is not { } cidrs)
+            return;
+        add(ClusterCidr, cidrs, proxy.Source);
+        // A Node without a pod CIDR proves nothing: it may be new.
+        var nodes = await api.ListAsync(NodeObject.Resource, ObjectQuery.All, SampledNodes, null, null, cancellationToken);
+        if (nodes.Items.FirstOrDefault(node => node.Spec?.PodCIDRs is [_, ..]) is { } allocated)
+            add(PodCidrSource, "kubernetes", $"spec.podCIDRs of Node {allocated.Metadata.Name}");
     }
 
     /// <summary>ServiceCIDR objects may overlap, and the agent's option may not.</summary>

@@ -43,6 +43,33 @@ public sealed class DetectedOptionsTests : IDisposable
         Assert.Equal(expected, await DetectAsync());
     }
 
+    [Theory]
+    [InlineData("networking: {podSubnet: '10.1.0.0/16,fd00:1::/56', serviceSubnet: 10.96.0.0/12}", "10.1.0.0/16,fd00:1::/56 kubernetes 10.96.0.0/12")]
+    [InlineData("networking: {serviceSubnet: 10.96.0.0/12}\ncontrollerManager: {}", "10.244.0.0/16 fabric 10.96.0.0/12")]
+    [InlineData("networking: {podSubnet: 10.1.0.0/16}\ncontrollerManager: {extraArgs: {allocate-node-cidrs: 'false'}}", "10.1.0.0/16 fabric auto")]
+    [InlineData("controllerManager: {extraArgs: [{name: allocate-node-cidrs, value: 'true'}, {name: cluster-cidr, value: 10.2.0.0/16}]}",
+        "10.2.0.0/16 kubernetes auto")]
+    [InlineData("networking: [", "auto auto auto")]
+    [InlineData("{a: 1, a: 2}", "auto auto auto")]
+    public async Task Without_those_pods_kubeadms_ConfigMap_gives_the_values(string configuration, string expected)
+    {
+        _cluster.ConfigMaps["kubeadm-config"] = ("ClusterConfiguration", configuration);
+
+        Assert.Equal(expected, await DetectAsync());
+    }
+
+    [Theory]
+    [InlineData("kube-proxy", "config.conf", "clusterCIDR: 10.1.0.0/16", true, "10.1.0.0/16 kubernetes auto")]
+    [InlineData("kube-proxy-config", "config", "clusterCIDR: 10.1.0.0/16", false, "10.1.0.0/16 auto auto")]
+    [InlineData("kube-proxy", "config.conf", "clusterCIDR: ''", true, "auto auto auto")]
+    public async Task Last_comes_kube_proxys_ConfigMap(string name, string key, string configuration, bool hasPodCidr, string expected)
+    {
+        _cluster.ConfigMaps[name] = (key, configuration);
+        _cluster.Add(null, NodeObject.Resource, new NodeObject(new ObjectMeta("a"), new NodeSpec(hasPodCidr ? ["10.1.0.0/24"] : null)));
+
+        Assert.Equal(expected, await DetectAsync());
+    }
+
     [Fact]
     public async Task ServiceCIDR_objects_come_first_and_may_overlap()
     {
@@ -99,11 +126,16 @@ public sealed class DetectedOptionsTests : IDisposable
 
         public bool IsDown { get; set; }
 
+        public Dictionary<string, (string Key, string Text)> ConfigMaps { get; } = [];
+
         public void Add<T>(string? selector, ResourceKind<T> kind, T item)
             where T : class, IApiObject => _all.Add((selector, kind.Kind, JsonSerializer.SerializeToUtf8Bytes(item, kind.Json)));
 
         public Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
-            where T : class, IApiObject => throw new NotSupportedException();
+            where T : class, IApiObject => ConfigMaps.TryGetValue(name, out var map)
+            ? Task.FromResult((T)(object)new ConfigMapObject(new ObjectMeta(name, ns), ImmutableSortedDictionary<string, string>.Empty.Add(map.Key, map.Text)))
+            // As with the permissions of an earlier release.
+            : throw new KubernetesException($"GET {name}", ApiFault.Forbidden, "forbidden", isSurelyUndone: true);
 
         public Task<ObjectPage<T>> ListAsync<T>(
             ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion, CancellationToken cancellationToken)
