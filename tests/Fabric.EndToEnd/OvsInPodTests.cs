@@ -60,8 +60,17 @@ public sealed class OvsInPodTests(OvsInPodLab lab) : IClassFixture<OvsInPodLab>
         lab.ReplaceOvs();
         AwaitPing(pods[0], pods[1]);
         AwaitPing(pods[1], pods[0]);
+        Assert.Matches(@"Max open files +(?!1024 )", lab.Cluster.Kubectl(
+            "exec", "--namespace=fabric-system", "daemonset/fabric-ovs", "--container=ovs-vswitchd", "--", "cat", "/proc/1/limits"));
+
+        lab.Kubelets[0].Shell("rm -r /run/openvswitch; mkdir /run/openvswitch");
+        LabWait.Until(
+            () => lab.Kubelets[0].Shell("ovs-ofctl -O OpenFlow15 dump-flows br-fabric 2>&1 || true").Contains(pods[0].Addresses[0], StringComparison.Ordinal),
+            "Open vSwitch and the agent use the new directory", Restart);
+        AwaitPing(pods[0], pods[1]);
 
         lab.Cluster.Kubectl("delete", "--namespace=fabric-system", "daemonset/fabric-ovs", "--cascade=foreground", "--timeout=90s");
+        lab.Cluster.Kubectl("wait", "nodes", "--all", "--for=condition=NetworkUnavailable", "--timeout=90s");
         Assert.DoesNotContain("fabric-ovs", here.Namespace.Run("nft", "list", "tables"), StringComparison.Ordinal);
         Assert.Single(here.Namespace.Ip("-oneline", "address", "show", "to", here.Address.ToString()).Trim().Split('\n'));
         await ping.MustHaveLostNothingAsync();

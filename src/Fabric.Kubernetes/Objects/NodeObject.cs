@@ -28,7 +28,11 @@ public sealed record Taint(string Key, string? Value = null, string? Effect = nu
 public sealed record NodeStatus(
     ImmutableArray<NodeAddress>? Addresses = null,
     ImmutableArray<ObjectCondition>? Conditions = null,
-    ImmutableSortedDictionary<string, string>? Capacity = null);
+    ImmutableSortedDictionary<string, string>? Capacity = null,
+    NodeInfo? NodeInfo = null);
+
+/// <param name="ContainerRuntimeVersion">As <c>containerd://2.1.4</c>.</param>
+public sealed record NodeInfo(string? ContainerRuntimeVersion = null);
 
 /// <param name="Type">InternalIP, ExternalIP, Hostname, …</param>
 public sealed record NodeAddress(string Type, string Address);

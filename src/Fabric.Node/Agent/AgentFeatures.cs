@@ -46,7 +46,7 @@ internal static class AgentFeatures
     /// <summary>Registers the real machine, and the features that open its files, sockets or network namespaces themselves.</summary>
     public static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddMachine().AddHostWatch().AddLinen().AddVSwitch();
+        services.AddMachine().AddHostWatch().AddPart<MountWatch>().AddLinen().AddVSwitch();
         services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>().AddBgp(options.Bgp).AddWireGuard();
         services.AddOvsCni(options);
         services.AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
@@ -81,5 +81,6 @@ internal static class AgentFeatures
     public static IEnumerable<FeatureCleanup> Cleanups(RawOptions options) =>
     [
         OvsCniFeature.Cleanup(options),
+        BgpFeature.Cleanup(options),
     ];
 }

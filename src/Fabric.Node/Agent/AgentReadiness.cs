@@ -38,11 +38,8 @@ public sealed class AgentReadiness(
         }
         if (NeedsConfirmation)
             return NotAvailable($"the cluster store has not confirmed this node's pod CIDR since the boot: {store.Fault ?? "asking"}");
-        if (!reconciler.IsInStep)
-        {
-            var reason = "Open vSwitch does not answer, or is not in sync yet" + (reconciler.Fault is { } cause ? $": {cause}" : "");
+        if (reconciler.Outage is { } reason)
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
-        }
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)
             return NotAvailable(refusal.ToString());
         if (gateway.Fault is { } trouble)

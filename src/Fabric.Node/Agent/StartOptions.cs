@@ -40,7 +40,7 @@ internal static class StartOptions
             if (fault is not null)
                 throw new AgentException($"the first start needs the Kubernetes API to detect {string.Join(", ", undetected)}: {fault}");
             var reason = api is null ? "that needs the Kubernetes API (--kubernetes)" : "the cluster does not publish it";
-            undetected.ForEach(name => errors.Add($"{raw.Source(name)} is auto, but {reason}: {ClusterCidrDetector.RemedyFor(name)}"));
+            undetected.ForEach(name => errors.Add($"{raw.Source(name)} is auto, but {reason}: set it to {ClusterCidrDetector.ValueFor(name)}"));
             return null;
         }
         if (api is null || !followsVSwitch)

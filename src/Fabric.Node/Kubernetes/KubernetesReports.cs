@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Node.Base;
@@ -12,7 +13,7 @@ namespace Fabric.Node.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
 internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link, NodeParameters node, Func<Readiness> readiness, NodeView view,
-    Func<NodeState> state, TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
+    Reconciler reconciler, Func<NodeState> state, TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
 {
     public bool BeginsAtOnce => true;
 
@@ -21,7 +22,7 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
         var options = node.Options;
         await TaskGroup.RunAsync(term =>
         [
-            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, time, log).RunAsync(term),
+            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time, log).RunAsync(term),
             new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term),
             new InterfaceNotes(api, link.Pods, state, time, log).RunAsync(term),
         ], cancellationToken);

@@ -12,19 +12,23 @@ namespace Fabric.Node.Kubernetes;
 
 /// <summary>Keeps this node's NodeNetwork up to date. <c>kubectl get nodenetworks</c> gives an overview of the fabric.</summary>
 /// <remarks>
-/// It is written only when something has changed, and at most every 30 s, so a thousand healthy nodes write nothing. It is also written when another
-/// agent has said there that this one is away (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with it.
-/// Lives on the event loop.
+/// It is written only when something has changed, and on average at most every 30 s, so a thousand healthy nodes write nothing. It is also written when
+/// another agent has said there that this one is away (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with
+/// it. Lives on the event loop.
 /// </remarks>
 /// <param name="jitter">As in <see cref="OwnNode"/>.</param>
 public sealed class NodeNetworkReporter(
     IKubernetesApi api, OwnNode own, NodeParameters node, Func<NodeFacts> facts, TimeProvider time, AgentLog log,
     Func<double>? jitter = null)
 {
-    /// <summary>Between two writes there is at least this time.</summary>
+    /// <summary>People and programs wait for conditions, so this many changes of their status are written at once.</summary>
+    private const int Burst = 5;
+
+    /// <summary>Other changes wait for this time after the last write.</summary>
     public static TimeSpan WriteEvery { get; } = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    /// <summary>The shorter one is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2), LookEveryUntilReady = TimeSpan.FromSeconds(0.5);
 
     private readonly Informer<NodeNetworkObject, NodeNetworkObject> _stored = new(api, NodeNetworkObject.Resource,
         new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log.Warn, jitter);
@@ -41,25 +45,32 @@ public sealed class NodeNetworkReporter(
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
         await own.WaitAsync(cancellationToken);
+        var (credit, writtenAt) = ((double)Burst, time.GetTimestamp());
         while (true)
         {
             // The watch may bring the mark once more after the answer to it.
             var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSaidOf(o) && o.Metadata.ResourceVersion != _answered);
-            var status = NodeNetworkReport.Of(facts(), node, mark?.Status ?? _written);
-            if (mark is null && _written is not null && NodeNetworkReport.SaysTheSame(status, _written))
+            var now = facts();
+            var status = NodeNetworkReport.Of(now, node, mark?.Status ?? _written);
+            var earned = time.GetElapsedTime(writtenAt) / WriteEvery;
+            var isDue = _written is null || (credit + earned >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
+                || (earned >= 1 && (mark is not null || !NodeNetworkReport.SaysTheSame(status, _written)));
+            if (!isDue)
             {
-                await Task.Delay(LookEvery, time, cancellationToken);
+                await Task.Delay(now.Readiness.IsReady ? LookEvery : LookEveryUntilReady, time, cancellationToken);
             }
             else if (await TryWriteAsync(status, cancellationToken))
             {
                 _answered = mark?.Metadata.ResourceVersion ?? _answered;
-                await Task.Delay(WriteEvery, time, cancellationToken);
+                (credit, writtenAt) = (Math.Min(Burst, credit + earned) - 1, time.GetTimestamp());
             }
             else
             {
                 await Task.Delay(_backoff.Next(), time, cancellationToken);
             }
         }
+
+        static IEnumerable<(string, string)> StatusesOf(NodeNetworkStatus status) => status.Conditions.Select(c => (c.Type, c.Status));
     }
 
     private async Task<bool> TryWriteAsync(NodeNetworkStatus status, CancellationToken cancellationToken)

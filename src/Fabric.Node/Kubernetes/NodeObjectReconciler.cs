@@ -2,26 +2,26 @@ using System.Text.Json.Nodes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Messages.Cni;
 using Fabric.Node.Base;
 
 namespace Fabric.Node.Kubernetes;
 
 /// <summary>
-/// Reports on this node's Node object that its network is available, once ADD can be served: the condition <c>NetworkUnavailable</c> becomes False,
-/// and the startup taint is removed.
+/// Reports on this node's Node object whether its network is available. Once ADD can be served, the condition <c>NetworkUnavailable</c> becomes False and
+/// the startup taint is removed. While the node can't forward, the condition is True, so that the scheduler avoids it.
 /// </summary>
-/// <remarks>
-/// Lives on the event loop. It never reports the opposite: STATUS tells the runtime when the node can't attach pods for a moment, and a taint would
-/// move pods that run well.
-/// </remarks>
+/// <remarks>Lives on the event loop.</remarks>
+/// <param name="outage">Why the node can't forward; null if it can.</param>
 public sealed class NodeObjectReconciler(
-    IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, TimeProvider time, AgentLog log)
+    IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time, AgentLog log)
 {
-    private const string Condition = "NetworkUnavailable";
-
-    private const string Reason = "FabricIsUp";
+    private const string Condition = "NetworkUnavailable", Up = "FabricIsUp", Down = "FabricIsDown";
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+
+    /// <summary>A restart of Open vSwitch takes less.</summary>
+    private static readonly TimeSpan OutageGrace = TimeSpan.FromSeconds(15);
 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
 
@@ -31,12 +31,12 @@ public sealed class NodeObjectReconciler(
     public static async Task<bool> RemoveAsync(IKubernetesApi api, NodeName node, CancellationToken cancellationToken)
     {
         var seen = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
-        var at = seen.Status?.Conditions?.ToList().FindIndex(c => c is { Type: Condition, Reason: Reason }) ?? -1;
+        var at = seen.Status?.Conditions?.ToList().FindIndex(c => c is { Type: Condition, Reason: Up or Down }) ?? -1;
         if (at < 0)
             return false;
         // The kubelet may have put another condition there since; the test makes the server refuse then.
         var patch = new JsonArray(
-            new JsonObject { ["op"] = "test", ["path"] = $"/status/conditions/{at}/reason", ["value"] = Reason },
+            new JsonObject { ["op"] = "test", ["path"] = $"/status/conditions/{at}/reason", ["value"] = seen.Status!.Conditions!.Value[at].Reason },
             new JsonObject { ["op"] = "remove", ["path"] = $"/status/conditions/{at}" });
         await api.PatchAsync(NodeObject.Resource, null, node.Value, new ApiPatch.Operations(Encode(patch)), "status", cancellationToken);
         return true;
@@ -45,34 +45,32 @@ public sealed class NodeObjectReconciler(
     /// <summary>Keeps the Node object like this until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        var forwardedAt = time.GetTimestamp();
         while (true)
         {
-            var seen = own.Changed.Count;
-            if (own.Current is { } current && readiness().IsReady && ChangesFor(current) is { Count: > 0 } changes)
-            {
-                if (await TryAsync(changes, cancellationToken))
-                    await Task.Delay(_backoff.Reset(), time, cancellationToken); // Two writers that disagree must not write without end.
-                else
-                    await Task.Delay(_backoff.Next(), time, cancellationToken);
-            }
-            else if (readiness().IsReady)
-            {
-                await own.Changed.WaitAsync(seen, cancellationToken);
-            }
-            else
-            {
+            var cause = outage();
+            forwardedAt = cause is null ? time.GetTimestamp() : forwardedAt;
+            var isOverdue = time.GetElapsedTime(forwardedAt) >= OutageGrace;
+            if (own.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
                 await Task.Delay(LookEvery, time, cancellationToken);
-            }
+            else if (await TryAsync(changes, cancellationToken))
+                await Task.Delay(_backoff.Reset(), time, cancellationToken); // Two writers that disagree must not write without end.
+            else
+                await Task.Delay(_backoff.Next(), time, cancellationToken);
         }
     }
 
-    private List<(ApiPatch Patch, string? Subresource, string What)> ChangesFor(NodeObject current)
+    private List<(ApiPatch Patch, string? Subresource, string What)> ChangesFor(NodeObject current, string? cause, bool isOverdue)
     {
-        var changes = new List<(ApiPatch, string?, string)>();
-        if (current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition) is not { Status: "False" })
-            changes.Add((new ApiPatch.Strategic(ConditionPatch()), "status", $"{Condition} is False"));
+        var (changes, now) = (new List<(ApiPatch, string?, string)>(), readiness());
+        var condition = current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition);
+        // Where another plugin has set the condition, Fabric may serve no pod at all.
+        if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || now.Code == (int)CniErrorCode.NotAvailableAndImpaired))
+            changes.Add((new ApiPatch.Strategic(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
+        if (now.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)
+            changes.Add((new ApiPatch.Strategic(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status", $"{Condition} is False"));
         // Remove one taint at a time: the next look sees the new indexes of the others.
-        if (startupTaint is not null && current.Spec?.Taints is { } taints
+        if (now.IsReady && startupTaint is not null && current.Spec?.Taints is { } taints
             && taints.Select((t, i) => (Taint: t, Index: i)).FirstOrDefault(t => t.Taint.Key == startupTaint) is { Taint: { } taint } at)
             changes.Add((new ApiPatch.Operations(TaintPatch(at.Index)), null, $"taint {taint.Key}:{taint.Effect} removed"));
         return changes;
@@ -97,7 +95,7 @@ public sealed class NodeObjectReconciler(
         }
     }
 
-    private byte[] ConditionPatch()
+    private byte[] ConditionPatch(string status, string reason, string message)
     {
         var now = WholeSeconds.Text(time.GetUtcNow());
         return Encode(new JsonObject
@@ -107,9 +105,9 @@ public sealed class NodeObjectReconciler(
                 ["conditions"] = new JsonArray(new JsonObject
                 {
                     ["type"] = Condition,
-                    ["status"] = "False",
-                    ["reason"] = Reason,
-                    ["message"] = "Fabric attaches pods on this node",
+                    ["status"] = status,
+                    ["reason"] = reason,
+                    ["message"] = message,
                     ["lastHeartbeatTime"] = now,
                     ["lastTransitionTime"] = now,
                 }),

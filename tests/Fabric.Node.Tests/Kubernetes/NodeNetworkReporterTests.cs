@@ -4,6 +4,7 @@ using Fabric.Cluster.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Node.Base;
 using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
@@ -30,6 +31,38 @@ public sealed class NodeNetworkReporterTests
 
         async Task<NodeNetworkStatus?> StatusAsync() =>
             (await api.Api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, default)).Items.SingleOrDefault()?.Status;
+    }, TimeSpan.FromMinutes(10));
+
+    [Fact]
+    public void Readiness_is_written_at_once_and_a_flapping_one_twice_a_minute() => SimulatedLoop.Run(async time =>
+    {
+        var api = new ObservedApi(time);
+        api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
+        await api.MakeNodeAsync("node-a");
+        var (node, readiness) = (SampleOptions.Parameters("node-a"), new Readiness(50, "starting"));
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts() with { Readiness = readiness }, time, api.Log);
+        using var ending = new CancellationTokenSource();
+        Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
+        while (await ReadyAsync() is null)
+            await Task.Delay(TimeSpan.FromMilliseconds(100), time);
+
+        readiness = Readiness.Ready;
+        await Task.Delay(TimeSpan.FromSeconds(1), time);
+        Assert.Equal("True", await ReadyAsync());
+
+        var writes = api.Writes;
+        for (var i = 0; i < 100; i++)
+        {
+            readiness = readiness.IsReady ? new Readiness(50, "flapping") : Readiness.Ready;
+            await Task.Delay(TimeSpan.FromSeconds(3), time);
+        }
+        Assert.InRange(api.Writes - writes, 10, 15);
+        ending.Cancel();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(work));
+
+        async Task<string?> ReadyAsync() => (await api.Api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, default))
+            .Items.SingleOrDefault()?.Status?.Conditions.Single(c => c.Type == "Ready").Status;
     }, TimeSpan.FromMinutes(10));
 
     [Fact]

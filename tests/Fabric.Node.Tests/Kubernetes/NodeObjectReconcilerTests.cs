@@ -16,6 +16,7 @@ public sealed class NodeObjectReconcilerTests
     private const string Taint = "fabric.cni.dev/starting";
 
     private Readiness _readiness = new(50, "starting");
+    private string? _outage;
 
     [Fact]
     public void Nothing_is_said_before_pods_can_be_attached_and_then_both_at_once() => Play(async (api, time) =>
@@ -43,14 +44,33 @@ public sealed class NodeObjectReconcilerTests
     });
 
     [Fact]
-    public void It_is_never_made_unavailable() => Play(async (api, time) =>
+    public void A_node_that_cannot_forward_is_unavailable_until_it_can_and_a_short_outage_does_not_count() => Play(async (api, time) =>
     {
         _readiness = Readiness.Ready;
         await MakeAsync(api);
         await UntilAsync(api, time, "False, 1 taints");
-        _readiness = new Readiness(51, "Open vSwitch is away");
-        await Task.Delay(TimeSpan.FromMinutes(5), time);
+        (_readiness, _outage) = (new Readiness(50, "no pod suffers"), "Open vSwitch does not answer");
+        await Task.Delay(TimeSpan.FromSeconds(10), time);
         Assert.Equal("False, 1 taints", await SaidAsync(api));
+
+        await UntilAsync(api, time, "True, 1 taints");
+        Assert.Contains(api.Lines, line => line.Contains("NetworkUnavailable is True: Open vSwitch does not answer", StringComparison.Ordinal));
+        (_readiness, _outage) = (new Readiness(50, "this node is drained"), null);
+        await UntilAsync(api, time, "False, 1 taints");
+    });
+
+    [Fact]
+    public void Another_plugins_condition_is_changed_only_if_pods_of_Fabric_suffer() => Play(async (api, time) =>
+    {
+        await MakeAsync(api);
+        await ConditionAsync(api, "False");
+        _outage = "Open vSwitch does not answer";
+        await Task.Delay(TimeSpan.FromMinutes(5), time);
+        Assert.Equal("False, 2 taints", await SaidAsync(api));
+
+        _readiness = new Readiness(51, _outage);
+        await UntilAsync(api, time, "True, 2 taints");
+        Assert.True(await NodeObjectReconciler.RemoveAsync(api.Api, new NodeName(Name), default));
     });
 
     [Fact]
@@ -73,7 +93,7 @@ public sealed class NodeObjectReconcilerTests
     {
         var api = new ObservedApi(time);
         var own = new OwnNode(api.Api, new NodeName(Name), time, api.Log);
-        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, time, api.Log);
+        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, () => _outage, time, api.Log);
         using var end = new CancellationTokenSource();
         var work = Task.WhenAll(own.RunAsync(end.Token), keeper.RunAsync(end.Token));
         await act(api, time);
