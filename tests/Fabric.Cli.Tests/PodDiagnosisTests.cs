@@ -7,6 +7,8 @@ public sealed class PodDiagnosisTests
 {
     private static readonly TemporaryPod s_pod = new("check", "pod", [], null);
 
+    private static readonly PodProbe s_query = new(PodProbes.Dns, "node-a", s_pod, null, new Probe(ProbeKind.Dns, IpAddress.Parse("10.96.0.5"), 0, Name: "echo"));
+
     [Theory]
     [InlineData(PodProbes.AcrossNodes, "no reply", false, false, CheckStatus.Failed, "Fabric drops TCP to 10.244.2.5 port 8080 on node-b: the verdict")]
     [InlineData(PodProbes.AcrossNodes, "no reply", true, false, CheckStatus.Failed, "the underlay's fault")]
@@ -36,6 +38,20 @@ public sealed class PodDiagnosisTests
 
         Assert.Equal([CheckStatus.Failed, CheckStatus.Skipped, CheckStatus.Skipped], results.Select(r => r.Status));
         Assert.Equal("allow UDP port 6081 between all nodes", results[0].Remedy);
+    }
+
+    [Fact]
+    public async Task A_blocked_overlay_at_another_node_explains_a_failure_of_DNS()
+    {
+        var blocked = Sent(PodProbes.AcrossNodes) with { Node = "node-b", Peer = "node-c" };
+        var diagnosis = new PodDiagnosis(new Dictionary<string, string>(), [(blocked, new ProbeResult("no reply")), (s_query, new ProbeResult("no reply"))])
+        {
+            DnsServers = ["node-c"],
+        };
+
+        var results = await diagnosis.ExplainAsync(_ => Task.FromResult<ProbeTrace?>(null));
+
+        Assert.Equal((CheckStatus.Skipped, "it needs across-nodes"), (results[1].Status, results[1].Message));
     }
 
     private static PodProbe Sent(string check) => new(check, "node-a", s_pod, check == PodProbes.SameNode ? "node-a" : "node-b",

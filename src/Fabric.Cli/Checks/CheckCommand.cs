@@ -66,26 +66,28 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         var all = await ClusterNode.ListAsync(api, named, cancellationToken);
         var nodes = named.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
         WaitingLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
-        var cluster = new ClusterChecks(kubectl, api);
-        (installation, var results) = await cluster.RunAsync(installation, nodes, cancellationToken);
+        var agents = new AgentChecks(kubectl, api);
+        (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
+        results.AddRange(await agents.RunAsync(nodes, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
         var upgrade = new UpgradeChecks(run);
         // Without CIDRs the options are incomplete.
         if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
         {
             foreach (var group in Groups([.. nodes.Where(node => !node.IsSilent)]))
-                results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, cluster, group));
+                results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, agents, group));
         }
         var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
             isUpgrade ? upgrade.Changes : null);
-        await Answer.WriteAsync(common, parsed, report, json => json.CheckReport, (r, output) => CheckView.Write(r, parsed.GetValue(common.Verbose), output));
+        await Answer.WriteAsync(common, parsed, report, json => json.CheckReport,
+            (r, output) => CheckView.Write(r, installation.UsesHelm, parsed.GetValue(common.Verbose), output));
         return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
     }
 
-    private static async Task<List<CheckResult>> CheckAsync(CheckRun run, ClusterChecks cluster, ClusterNode[] group)
+    private static async Task<List<CheckResult>> CheckAsync(CheckRun run, AgentChecks agents, ClusterNode[] group)
     {
-        var onNodes = new NodeChecks(run).RunAsync(group);
-        var betweenPods = new PodChecks(run).RunAsync([.. group.Where(node => cluster.HasReadyAgent(node.Name))]);
+        var onNodes = new NodeChecks(run, agents).RunAsync(group);
+        var betweenPods = new PodChecks(run).RunAsync([.. group.Where(node => agents.IsReady(node.Name))]);
         // Both must have cleaned up before a failure of either ends the command.
         return [.. (await Task.WhenAll(onNodes, betweenPods)).SelectMany(results => results)];
     }

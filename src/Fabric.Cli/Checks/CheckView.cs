@@ -7,7 +7,7 @@ internal static class CheckView
 {
     private const int MaxLinesPerList = 10;
 
-    public static void Write(CheckReport report, bool isVerbose, TextWriter output)
+    public static void Write(CheckReport report, bool usesHelm, bool isVerbose, TextWriter output)
     {
         var table = new Table("CHECK", "RESULT", "NODES", "DETAIL");
         var checks = report.Results.GroupBy(result => result.Check).ToList();
@@ -35,6 +35,8 @@ internal static class CheckView
             foreach (var remedy in problems.Select(p => p.Remedy).OfType<string>().Distinct().Take(isVerbose ? int.MaxValue : MaxLinesPerList))
                 output.Write($"  remedy: {remedy}\n");
         }
+        if (!usesHelm && report.Results.Any(result => result.Remedy?.Contains("options.", StringComparison.Ordinal) == true))
+            output.Write("\nWithout Helm, options.NAME is the option NAME in the ConfigMap fabric-node.\n");
         var counts = checks.CountBy(check => check.Max(result => result.Status)).OrderBy(count => count.Key);
         output.Write($"\n{string.Join(", ", counts.Select(c => $"{c.Value} {(c.Key == CheckStatus.Warning ? "with warnings" : c.Key.ToString().ToLowerInvariant())}"))}\n");
     }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Inspects each node from a pod on its host network. That works before the installation, and while an agent can't start.</summary>
-internal sealed class NodeChecks(CheckRun run)
+internal sealed class NodeChecks(CheckRun run, AgentChecks agents)
 {
     public async Task<List<CheckResult>> RunAsync(ClusterNode[] nodes)
     {
@@ -12,6 +12,8 @@ internal sealed class NodeChecks(CheckRun run)
         var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
         var reports = await Task.WhenAll(nodes.Select((node, i) => InspectAsync(node, pods[i], nodes)));
         List<CheckResult> results = [.. nodes.SelectMany((node, i) => reports[i].Results.Select(result => result with { Node = node.Name }))];
+        results.AddRange(await new ControlPathChecks(run).RunAsync(
+            [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
         // An agent, or the plugin that it is to join, has the ports already.
         if (run.Installation.Options.Any(o => o is { Key: "flannel-peers" or "k-vswitch-peers" } && o.Value.Equals("on", StringComparison.OrdinalIgnoreCase)))
             return results;
@@ -30,7 +32,7 @@ internal sealed class NodeChecks(CheckRun run)
     private async Task<NodeReport> InspectAsync(ClusterNode node, TemporaryPod pod, ClusterNode[] group)
     {
         if (pod.Fault is not null)
-            return new NodeReport([CheckResult.Fail("host-pods", $"the pod that inspects the node does not run: {pod.Fault}", null)], null);
+            return new([CheckResult.Fail("host-pods", $"the pod that inspects the node does not run: {pod.Fault}", node.Describe)], null);
         string[] command =
         [
             "fabric-node", "check", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot, .. node.Addresses.Select(a => $"--node-address={a}"),

@@ -16,15 +16,18 @@ internal sealed class PodChecks(CheckRun run)
         if (nodes.Length == 0)
             return [];
         await using var objects = TemporaryObjects.Restricted(run.Kubectl, run.Installation, run.Interrupted);
-        var dns = HasDnsAsync();
+        var dns = DnsServiceAsync();
         var pods = await objects.StartAsync(
-            [objects.New("v1", "Service", Service, ServiceSpec()), objects.New("networking.k8s.io/v1", "NetworkPolicy", "isolated", PolicySpec())],
+            [
+                objects.New("v1", "Service", Service, ServiceSpec()),
+                .. PolicySpecs().Select(policy => objects.New("networking.k8s.io/v1", "NetworkPolicy", policy.Key, policy.Value!.DeepClone())),
+            ],
             [.. nodes.SelectMany(node => ((string[])["open", "isolated"]).Select(role => (role, PodSpecs.Restricted(run.Installation, node.Name))))],
                 run.PodTimeout);
         var pairs = nodes.Zip(pods.Chunk(2), (node, own) => (Node: node, Open: own[0], Isolated: own[1], Fault: own[0].Fault ?? own[1].Fault)).ToList();
         var results = pairs.ConvertAll(pair => pair.Fault is null
             ? new CheckResult(Pods, pair.Node.Name, CheckStatus.Passed, "start under Pod Security restricted")
-            : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}"));
+            : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}", pair.Node.Describe));
         var running = pairs.Where(pair => pair.Fault is null).ToList();
         var sessions =
             running.SelectMany(pair => new[] { pair.Open, pair.Isolated }).ToDictionary(pod => pod, pod => new ProbeSession(run.Kubectl, pod, run.Token));
@@ -35,14 +38,14 @@ internal sealed class PodChecks(CheckRun run)
             var mtus = sessions.Keys.Zip(await listening).ToDictionary(pod => pod.First, pod => pod.Second.Mtu);
             var plan = new PodProbes(
                 [.. running.Select(pair => new TestNode(pair.Node.Name, pair.Open, pair.Isolated, mtus[pair.Open]))],
-                [.. (service.Spec?.ClusterIPs ?? []).Select(ip => IpAddress.Parse(ip))], await dns ? $"{Service}.{objects.Namespace}.svc" : null,
+                [.. (service.Spec?.ClusterIPs ?? []).Select(ip => IpAddress.Parse(ip))], await dns is null ? null : $"{Service}.{objects.Namespace}.svc",
                 hasPolicies: !"off".Equals(run.Installation.Options.GetValueOrDefault("network-policy"), StringComparison.OrdinalIgnoreCase),
                 isRouted: !"tunnel".Equals(run.Installation.Options.GetValueOrDefault("routing-mode", "tunnel"), StringComparison.OrdinalIgnoreCase));
             var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async own =>
                 own.Zip(await sessions[own.Key].SendAsync(own.Select(probe => probe.Probe), run.Interrupted))));
             // Afterwards, so that the journals have the policy and the endpoints that the packets met.
             await using var traces = await PodTraces.FetchAsync(run, [.. running.Select(pair => pair.Node)]);
-            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(own => own)]);
+            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(own => own)]) { DnsServers = await ReadyEndpointsAsync(await dns) };
             return [.. results, .. await diagnosis.ExplainAsync(traces.TraceAsync), .. plan.Skipped, .. traces.Results];
         }
         finally
@@ -52,8 +55,17 @@ internal sealed class PodChecks(CheckRun run)
     }
 
     /// <summary>CoreDNS keeps kube-dns's label in every distribution.</summary>
-    private async Task<bool> HasDnsAsync() =>
-        !(await _api.ListAsync(ServiceObject.Resource, new ObjectQuery("kube-system", "k8s-app=kube-dns"), 0, null, null, run.Interrupted)).Items.IsEmpty;
+    private async Task<string?> DnsServiceAsync() =>
+        (await _api.ListAsync(ServiceObject.Resource, new ObjectQuery("kube-system", "k8s-app=kube-dns"), 0, null, null, run.Interrupted))
+            .Items.FirstOrDefault()?.Metadata.Name;
+
+    /// <returns>Each one's node, or else its address.</returns>
+    private async Task<string[]> ReadyEndpointsAsync(string? service) => service is null ? [] :
+    [
+        .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceName}={service}"), 0, null, null,
+                run.Interrupted)).Items.SelectMany(slice => slice.Endpoints ?? []).Where(endpoint => endpoint.Conditions?.Ready != false)
+            .Select(endpoint => endpoint.NodeName ?? endpoint.Addresses?.FirstOrDefault()).OfType<string>().Distinct(),
+    ];
 
     private static JsonNode ServiceSpec() => JsonNode.Parse($$$"""
         {
@@ -62,10 +74,15 @@ internal sealed class PodChecks(CheckRun run)
         }
         """)!;
 
-    private static JsonNode PolicySpec() => JsonNode.Parse($$$"""
+    /// <summary>By name. The last two lift a default deny of the tier Baseline, or one that a controller puts into each new namespace.</summary>
+    private static JsonObject PolicySpecs() => JsonNode.Parse($$$"""
         {
-          "podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "isolated"}},
-          "ingress": [{"from": [{"podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "open"} } }], "ports": [{"port": {{{PodProbes.Port}}}}]}]
+          "isolated": {
+            "podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "isolated"}},
+            "ingress": [{"from": [{"podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "open"} } }], "ports": [{"port": {{{PodProbes.Port}}}}]}]
+          },
+          "open": {"podSelector": {"matchLabels": {"{{{TemporaryObjects.RoleLabel}}}": "open"}}, "ingress": [{}]},
+          "egress": {"podSelector": {}, "policyTypes": ["Egress"], "egress": [{}]}
         }
-        """)!;
+        """)!.AsObject();
 }

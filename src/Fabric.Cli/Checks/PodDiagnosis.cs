@@ -6,6 +6,11 @@ namespace Fabric.Cli;
 /// <param name="options">The agent's.</param>
 internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, IReadOnlyList<(PodProbe Sent, ProbeResult Result)> probes)
 {
+    private const string DnsPods = "-n kube-system -l k8s-app=kube-dns";
+
+    /// <summary>Where the cluster's DNS Service has ready endpoints.</summary>
+    public IReadOnlyList<string> DnsServers { get; init; } = [];
+
     private string Overlay => options.GetValueOrDefault("overlay", "vxlan").ToLowerInvariant() switch
     {
         "gre" => "IP protocol 47 (GRE)",
@@ -30,17 +35,24 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
             return trace is null || trace.IsAnswered == (result.Error is null) ? CheckResult.Pass(check, Summary(sent))
                 : CheckResult.Warn(check, $"{packet} {(trace.IsAnswered ? "got no reply" : "got a reply")}, but the trace says: {trace.Verdict}", verify);
         }
+        if (trace?.Overruling is { } rule && trace.IsAnswered == (result.Error is null))
+            return CheckResult.Skip(check, $"{rule.Policy} {(trace.IsAnswered ? "accepts all" : "denies")} traffic of the test pods");
         if (probe.Kind == ProbeKind.TcpDenied)
             return CheckResult.Fail(check,
                 $"Fabric's fault: {packet} got a reply, although a policy forbids it{(trace is null ? "" : $". The trace says: {trace.Verdict}")}", verify);
         if (trace is { IsAnswered: false })
             return CheckResult.Fail(check, $"Fabric drops {packet}: {trace.Verdict}",
                 $"kubectl fabric --node {sent.Node} policies; kubectl fabric --node {sent.Node} status");
+        if (probe.Kind == ProbeKind.Dns && DnsServers.Count == 0)
+            return CheckResult.Fail(check, "the cluster's DNS Service has no ready endpoint", $"start CoreDNS: kubectl get pods {DnsPods}");
         if (CauseOf(sent) is { } cause)
             return CheckResult.Skip(check, $"it needs {cause}");
         var lost = $"{packet}: {result.Error}";
         if (probe.Kind == ProbeKind.Dns)
-            return CheckResult.Fail(check, lost, "kubectl get pods -n kube-system -l k8s-app=kube-dns");
+        {
+            return CheckResult.Fail(check, $"{lost}, although DNS is ready on {Words.List(DnsServers.Take(3))}",
+                $"check these nodes too (--nodes), and the policies of kube-system; kubectl logs {DnsPods}");
+        }
         if (trace is null)
             return CheckResult.Fail(check, lost, verify);
         if (trace.EndsAtHost)
@@ -51,7 +63,7 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
         return result.LargestBytes is { } largest
             ? CheckResult.Fail(check,
                 $"the underlay's MTU is too small: pods' packets to {sent.Peer} are lost above {largest} bytes, and their MTU is {probe.PacketBytes}",
-                $"raise the underlay's MTU by {probe.PacketBytes - largest} bytes, or set the option mtu to {largest}")
+                $"raise the underlay's MTU by {probe.PacketBytes - largest} bytes, or set options.mtu={largest}")
             : CheckResult.Fail(check, $"the underlay's fault: {lost}, although both nodes' flows deliver it", $"allow {Overlay} between all nodes");
     }
 
@@ -65,7 +77,9 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
             PodProbes.Dns => [PodProbes.SameNode, PodProbes.AcrossNodes, PodProbes.Services],
             _ => [PodProbes.SameNode, PodProbes.AcrossNodes],
         };
-        return needs.FirstOrDefault(need => probes.Any(p => p.Sent.Check == need && p.Sent.Node == sent.Node && p.Result.Error is not null));
+        // A Service's endpoints, such as CoreDNS, may be on any node.
+        return needs.FirstOrDefault(need => probes.Any(p => p.Sent.Check == need && p.Result.Error is not null
+            && (p.Sent.Node == sent.Node || (sent.Peer is null && need == PodProbes.AcrossNodes))));
     }
 
     private static string Describe(PodProbe sent) => sent.Probe.Kind == ProbeKind.Dns ? $"the {sent.Probe.Address.Family} query for {sent.Probe.Name}"

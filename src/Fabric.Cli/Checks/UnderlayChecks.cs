@@ -8,7 +8,7 @@ internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay 
 /// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
 internal sealed class UnderlayChecks(CheckRun run)
 {
-    private const string OverlayPort = "overlay-port", AgentPort = "agent-port", PathMtu = "underlay-mtu", WireGuardPorts = "wireguard-ports";
+    private const string OverlayPort = "overlay-port", PathMtu = "underlay-mtu", WireGuardPorts = "wireguard-ports";
 
     public async Task<List<CheckResult>> RunAsync(UnderlayHost[] hosts)
     {
@@ -67,13 +67,11 @@ internal sealed class UnderlayChecks(CheckRun run)
                 : CheckResult.Pass(OverlayPort, $"UDP {peer.OverlayPort} is open between nodes"),
             udp is { LargestBytes: { } largest }
                 ? CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
-                    $"raise the underlay's MTU, or set the option mtu to {largest - own.OverheadBytes}")
+                    $"raise the underlay's MTU, or set options.mtu={largest - own.OverheadBytes}")
                 : udp is { Error: null } ? CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes")
                 : CheckResult.Skip(PathMtu, "it needs the overlay port"),
-            tcp is null ? CheckResult.Skip(AgentPort, "remoting-address is off")
-            : tcp.Error is null ? CheckResult.Pass(AgentPort, $"TCP {peer.AgentPort} is open between nodes")
-            : CheckResult.Fail(AgentPort, $"TCP port {peer.AgentPort} of {target} is blocked: {tcp.Error}",
-                $"allow TCP port {peer.AgentPort} between all nodes"),
+            tcp is null ? CheckResult.Skip(ControlPathChecks.AgentPort, "remoting-address is off")
+                : ControlPathChecks.AgentPortResult(tcp.Error, peer.AgentPort, target),
         ];
         return found.Concat(await SendToWireGuardAsync(session, address, peer.WireGuardPorts ?? [], target)).Select(result => result with { Node = from.Node });
     }

@@ -18,6 +18,9 @@ internal sealed record ClusterNode(NodeObject Object, string? Agent)
     /// <summary>A node without a network plugin is NotReady too, but its kubelet reports that.</summary>
     public bool IsSilent => !(Object.Status?.Conditions ?? []).Any(c => c is { Type: "Ready", Status: not "Unknown" });
 
+    /// <summary>The command that shows why it starts no pods.</summary>
+    public string Describe => $"kubectl describe node {Name}";
+
     /// <param name="names">Empty: all.</param>
     /// <exception cref="CommandException">One of the names is no Linux node's.</exception>
     public static async Task<ImmutableArray<ClusterNode>> ListAsync(

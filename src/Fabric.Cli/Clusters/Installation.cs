@@ -19,15 +19,24 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
 
     public bool HasOvsPods { get; private init; }
 
+    /// <summary>False if it is installed from the manifests.</summary>
+    public bool UsesHelm { get; private init; } = true;
+
+    /// <summary>The API server's own address; null if the agents use its ClusterIP.</summary>
+    public ApiServerAddress? ApiServer { get; private init; }
+
+    /// <summary>For each DaemonSet that leaves the update to the operator, how many pods wait for it.</summary>
+    public ImmutableArray<KeyValuePair<string, int>> OutdatedPods { get; private init; } = [];
+
     /// <summary>The chart's defaults if Fabric is not installed.</summary>
     public static async Task<Installation> ReadAsync(Kubectl kubectl, CancellationToken cancellationToken)
     {
-        var found = await kubectl.ReadAsync(
-            ["get", "-n", AgentPods.Namespace, "daemonset/fabric-node", "daemonset/fabric-ovs", "configmap/fabric-node", "--ignore-not-found", "-o", "json"],
-                cancellationToken);
+        string[] names = ["daemonset/fabric-node", "daemonset/fabric-ovs", "daemonset/fabric-frr", "configmap/fabric-node", "configmap/fabric-api-server"];
+        var found = await kubectl.ReadAsync(["get", "-n", AgentPods.Namespace, .. names, "--ignore-not-found", "-o", "json"], cancellationToken);
         var objects = found.Length == 0 ? [] : JsonNode.Parse(found)!["items"]!.AsArray().ToDictionary(o => $"{o!["kind"]}/{o["metadata"]!["name"]}");
+        var apiServer = ApiServerOf(objects.GetValueOrDefault("ConfigMap/fabric-api-server")?["data"], null, defaultPort: "443");
         if (objects.GetValueOrDefault("DaemonSet/fabric-node")?["spec"]!["template"]!["spec"] is not { } pod)
-            return s_chart;
+            return s_chart with { ApiServer = apiServer };
         var agent = pod["containers"]!.AsArray().FirstOrDefault(c => (string?)c!["name"] == "fabric-node") ?? pod["containers"]![0]!;
         var options = Merge(ImmutableSortedDictionary<string, string>.Empty,
             ParseYaml("the ConfigMap fabric-node", (string?)objects.GetValueOrDefault("ConfigMap/fabric-node")?["data"]?["fabric.yaml"] ?? ""));
@@ -39,7 +48,16 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
         }
         return new Installation((string)agent["image"]!, NamesIn(pod["imagePullSecrets"]), options)
         {
-            IsInstalled = true, HasOvsPods = objects.ContainsKey("DaemonSet/fabric-ovs"),
+            IsInstalled = true, HasOvsPods = objects.ContainsKey("DaemonSet/fabric-ovs"), ApiServer = apiServer,
+            UsesHelm = (string?)objects["DaemonSet/fabric-node"]!["metadata"]!["labels"]?["app.kubernetes.io/managed-by"] == "Helm",
+            OutdatedPods =
+            [
+                .. from set in objects.Values
+                   where (string?)set!["spec"]?["updateStrategy"]?["type"] == "OnDelete"
+                   let count = ((int?)set["status"]?["currentNumberScheduled"] ?? 0) - ((int?)set["status"]?["updatedNumberScheduled"] ?? 0)
+                   where count > 0
+                   select KeyValuePair.Create((string)set["metadata"]!["name"]!, count),
+            ],
         };
     }
 
@@ -56,6 +74,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
                 PullSecrets = values?["imagePullSecrets"] is { } secrets ? NamesIn(secrets) : PullSecrets,
                 Options = Merge(Options, values?["options"]),
                 HasOvsPods = (bool?)values?["ovs"]?["enabled"] ?? HasOvsPods,
+                ApiServer = ApiServerOf(values?["apiServer"], ApiServer, defaultPort: "6443"),
             };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -64,7 +83,8 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
         }
         catch (InvalidOperationException e)
         {
-            throw new CommandException(ExitCode.Usage, $"-f {file}: image, imagePullSecrets, options or ovs has the wrong type; see helm show values", e);
+            throw new CommandException(ExitCode.Usage,
+                $"-f {file}: image, imagePullSecrets, options, apiServer or ovs has the wrong type; see helm show values", e);
         }
     }
 
@@ -82,6 +102,10 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
             : image["tag"] is { } tag ? $"{repository}:{tag}"
             : repository + current[end..];
     }
+
+    private static ApiServerAddress? ApiServerOf(JsonNode? changes, ApiServerAddress? before, string defaultPort) =>
+        (changes?["host"]?.ToString().Trim().Trim('[', ']') ?? before?.Host) is { Length: > 0 } host
+            ? new ApiServerAddress(host, changes?["port"]?.ToString().Trim() ?? before?.Port ?? defaultPort) : null;
 
     private static ImmutableArray<string> NamesIn(JsonNode? references) => [.. (references?.AsArray() ?? []).Select(r => (string?)r?["name"]).OfType<string>()];
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -82,7 +83,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
             var statuses = list["items"]!.AsArray().ToDictionary(pod => (string)pod!["metadata"]!["name"]!, pod => pod!["status"]);
             var seen = names.Select(name => Read(name, statuses.GetValueOrDefault(name))).ToList();
             if (!seen.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
-                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await LateAsync(names[i], timeout)));
+                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await LateAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
         }
     }
 
@@ -128,12 +129,16 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         return fault is null ? null : new TemporaryPod(Namespace, name, [], fault);
     }
 
-    private async Task<TemporaryPod> LateAsync(string name, TimeSpan timeout)
+    private async Task<TemporaryPod> LateAsync(string name, string node, TimeSpan timeout)
     {
+        var api = new KubectlReader(_kubectl);
+        var nodes = await api.ListAsync(NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node}"), 0, null, null, _interrupted);
+        var ready = nodes.Items.SelectMany(found => found.Status?.Conditions ?? []).FirstOrDefault(c => c.Type == "Ready");
         var (_, warning, _) = await _kubectl.TryAsync(
             ["get", "events", "-n", Namespace, "--field-selector", $"involvedObject.name={name},type=Warning", "-o", "jsonpath={.items[-1:].message}"],
                 _interrupted);
-        return new TemporaryPod(Namespace, name, [],
-            $"it did not start within {timeout.TotalSeconds:0} s{(warning.Length > 0 && !warning.Contains('\n') ? $": {warning}" : "")}");
+        string?[] causes = [ready?.Status == "True" ? null : $"the Node is NotReady: {ready?.Message}", warning.Length > 0 ? warning.Split('\n')[0] : null];
+        return new TemporaryPod(Namespace, name, [], $"it did not start within {timeout.TotalSeconds:0} s: "
+            + string.Join("; ", causes.OfType<string>().DefaultIfEmpty("its kubelet reports no cause")));
     }
 }

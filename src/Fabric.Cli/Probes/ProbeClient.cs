@@ -32,7 +32,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
             && Stopwatch.GetElapsedTime(began) < timeout)
             await Task.Delay(s_pause, cancellationToken);
         return error is not null && probe.Kind == ProbeKind.UdpWhole
-            ? new ProbeResult(error, await LargestAsync(probe, cancellationToken)) : new ProbeResult(error);
+            ? new ProbeResult(error, await LargestAsync(probe, cancellationToken)) : new ProbeResult(error, IsConnectOnly: probe.IsConnectOnly);
     }
 
     /// <returns>Null if not even a small packet gets a reply.</returns>
@@ -61,10 +61,16 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
         {
             return await (probe.Kind switch
             {
+                ProbeKind.Tcp when probe.IsConnectOnly => HandshakeAsync(probe, deadline.Token),
                 ProbeKind.Tcp or ProbeKind.TcpDenied => ConnectAsync(probe, deadline.Token),
                 ProbeKind.Dns => ResolveAsync(probe, deadline.Token),
                 _ => EchoAsync(probe, deadline.Token),
             });
+        }
+        // The C library's words for these don't mention DNS.
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain or SocketError.HostNotFound or SocketError.NoData)
+        {
+            return e.SocketErrorCode == SocketError.TryAgain ? "the DNS server does not answer" : "the DNS server does not know the name";
         }
         catch (Exception e) when (e is SocketException or IOException)
         {
@@ -83,6 +89,13 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
         var reply = new byte[_token.Length];
         await client.GetStream().ReadExactlyAsync(reply, cancellationToken);
         return reply.SequenceEqual(_token) ? null : "another server replied";
+    }
+
+    private static async Task<string?> HandshakeAsync(Probe probe, CancellationToken cancellationToken)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(probe.Name!, probe.Port, cancellationToken);
+        return null;
     }
 
     private async Task<string?> EchoAsync(Probe probe, CancellationToken cancellationToken)

@@ -35,11 +35,18 @@ internal enum ProbeKind
 
 /// <param name="PacketBytes">A datagram's size with its IP and UDP headers; 0: small.</param>
 /// <param name="FollowsPathMtu">Whether a whole datagram may shrink to the size that an ICMP error names.</param>
-internal sealed record Probe(ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null, bool FollowsPathMtu = false);
+/// <param name="IsConnectOnly">Whether the server is another program at <paramref name="Name"/>, so that a TCP handshake is enough.</param>
+internal sealed record Probe(
+    ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null, bool FollowsPathMtu = false, bool IsConnectOnly = false)
+{
+    /// <summary>It is no kind of its own, because an earlier release's <c>fabric probe</c> would end at that.</summary>
+    public static Probe Connect(string host, int port) => new(ProbeKind.Tcp, IpAddress.Parse("127.0.0.1"), port, Name: host, IsConnectOnly: true);
+}
 
 /// <param name="Error">Why there was no reply; null if there was one.</param>
 /// <param name="LargestBytes">The largest whole packet that got a reply, if the requested size got none.</param>
-internal sealed record ProbeResult(string? Error, int? LargestBytes = null);
+/// <param name="IsConnectOnly">That of the probe. An earlier release leaves it false.</param>
+internal sealed record ProbeResult(string? Error, int? LargestBytes = null, bool IsConnectOnly = false);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(ProbeRequest))]

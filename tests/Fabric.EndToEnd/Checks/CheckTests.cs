@@ -41,7 +41,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             apiServer: {host: $API_HOST, port: $API_PORT}
             END
             """);
-        MustName("-f values.yaml", "cluster-cidr", "does not publish it");
+        MustName("-f values.yaml", "cluster-cidr", "does not publish it set options.cluster-cidr to");
         LabKubeadm.DescribeControllerManager(lab.Cluster, CheckLab.Pods);
 
         _manual.Run(Page, "Before you install");
@@ -53,7 +53,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
         using (LabCoreDns.Start(lab.Cluster, lab.Underlay, KubeletLab.ServerAddress))
         {
             _manual.Run(Page, "After you install");
-            MustNameUnderlayFaults("", ("across-nodes", "allow UDP port 4789"), ("full-mtu", "set the option mtu to 1350"));
+            MustNameUnderlayFaults("", ("across-nodes", "allow UDP port 4789"), ("full-mtu", "set options.mtu=1350"));
             await MustCleanUpAfterCtrlCAsync();
         }
         await MustFindWhatAnUpgradeChangesAsync();

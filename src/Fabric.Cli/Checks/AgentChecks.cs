@@ -1,0 +1,87 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text.Json;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Whether the agents work. Each is also asked directly, because one that can't reach the API server leaves a stale NodeNetwork.</summary>
+internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
+{
+    private const string Name = "agents";
+
+    private const int MaxParallel = 20;
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60), s_pollInterval = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<string, StatusAnswer> _answers = [];
+    private readonly HashSet<string> _ready = [];
+
+    public bool IsReady(string node) => _ready.Contains(node);
+
+    /// <summary>Where a node's agent listens for the others; null if it doesn't, or has not said.</summary>
+    public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_answers.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
+
+    public async Task<List<CheckResult>> RunAsync(IEnumerable<ClusterNode> all, CancellationToken cancellationToken)
+    {
+        ClusterNode[] nodes = [.. all.Where(node => node is { Agent: not null, IsSilent: false })];
+        if (nodes.Length == 0)
+            return [];
+        var reported = await WaitAsync(nodes, cancellationToken);
+        var errors = new ConcurrentDictionary<string, string>();
+        await Parallel.ForEachAsync(nodes, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken }, async (node, token) =>
+        {
+            // The exit code also says whether the node is ready.
+            var (_, output, error) = await kubectl.TryAsync(node.InAgent("fabric", "status", "--output", "json"), token);
+            if (output.StartsWith('{'))
+                _answers[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusAnswer)!;
+            else
+                errors[node.Name] = error.Split('\n')[0];
+        });
+        List<CheckResult> results = [.. nodes.Select(node =>
+            Evaluate(node, reported.GetValueOrDefault(node.Name), _answers.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];
+        _ready.UnionWith(results.Where(result => result.Status != CheckStatus.Failed).Select(result => result.Node!));
+        return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => RoutingChecks.Of(node, reported[node]!))];
+    }
+
+    private static ObjectCondition? ConditionOf(NodeNetworkStatus? status, string type) => status?.Conditions.FirstOrDefault(c => c.Type == type);
+
+    /// <param name="error">Why there is no <paramref name="answer"/>.</param>
+    private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusAnswer? answer, string? error)
+    {
+        var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.Agent}", ConditionOf(reported, "Ready"));
+        var ports = answer?.Remoting is { } remoting ? $"allow TCP port {remoting.Address.Split(':')[^1]} between all nodes; " : "";
+        var result = answer switch
+        {
+            null => CheckResult.Fail(Name, $"it does not answer: {error}", logs),
+            { Cluster: { Reachable: false } cluster } => CheckResult.Fail(Name,
+                $"it can't reach {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")}"
+                + string.Concat(answer.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
+            { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", answer.Readiness.Reasons)}", logs),
+            _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "the agent has written none"}", logs),
+            { Remoting.Unreachable: [var peer, ..] unreachable } =>
+                CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", $"{ports}kubectl fabric members"),
+            _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } alone =>
+                CheckResult.Warn(Name, $"{alone.Message}", $"{ports}kubectl fabric members"),
+            _ when reported!.FailingPeers is [var peer, ..] =>
+                CheckResult.Warn(Name, $"{reported.Peers.Failing} of its peers are failing, such as {peer.Node}: {peer.Reason}", "kubectl fabric members"),
+            _ => CheckResult.Pass(Name, $"ready, version {answer.Version}"),
+        };
+        return result with { Node = node.Name };
+    }
+
+    private async Task<Dictionary<string, NodeNetworkStatus?>> WaitAsync(ClusterNode[] nodes, CancellationToken cancellationToken)
+    {
+        for (var waited = TimeSpan.Zero; ; waited += s_pollInterval)
+        {
+            var statuses = (await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken))
+                .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
+            if (nodes.All(node => ConditionOf(statuses.GetValueOrDefault(node.Name), "Ready")?.Status == "True") || waited >= s_timeout)
+                return statuses;
+            if (waited == TimeSpan.Zero)
+                WaitingLine.Interrupt($"Waiting up to {s_timeout.TotalSeconds:0} s for agents that are not ready");
+            await Task.Delay(s_pollInterval, cancellationToken);
+        }
+    }
+}
