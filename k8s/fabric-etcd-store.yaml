@@ -2103,6 +2103,16 @@ rules:
 - apiGroups:
   - ""
   resourceNames:
+  - kubeadm-config
+  - kube-proxy
+  - kube-proxy-config
+  resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resourceNames:
   - k-vswitch
   resources:
   - configmaps
@@ -2229,6 +2239,7 @@ metadata:
   name: fabric-node
   namespace: fabric-system
 spec:
+  minReadySeconds: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: fabric-node
@@ -2295,8 +2306,10 @@ spec:
           name: config
           readOnly: true
         - mountPath: /var/run/openvswitch
+          mountPropagation: HostToContainer
           name: ovs
         - mountPath: /run/fabric
+          mountPropagation: HostToContainer
           name: run
         - mountPath: /var/lib/fabric
           name: state
@@ -2410,5 +2423,5 @@ spec:
         name: tmp
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 1
+      maxUnavailable: 10%
     type: RollingUpdate

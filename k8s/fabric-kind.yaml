@@ -2103,6 +2103,16 @@ rules:
 - apiGroups:
   - ""
   resourceNames:
+  - kubeadm-config
+  - kube-proxy
+  - kube-proxy-config
+  resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resourceNames:
   - k-vswitch
   resources:
   - configmaps
@@ -2229,6 +2239,7 @@ metadata:
   name: fabric-node
   namespace: fabric-system
 spec:
+  minReadySeconds: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: fabric-node
@@ -2295,8 +2306,10 @@ spec:
           name: config
           readOnly: true
         - mountPath: /var/run/openvswitch
+          mountPropagation: HostToContainer
           name: ovs
         - mountPath: /run/fabric
+          mountPropagation: HostToContainer
           name: run
         - mountPath: /var/lib/fabric
           name: state
@@ -2404,7 +2417,7 @@ spec:
         name: tmp
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 1
+      maxUnavailable: 10%
     type: RollingUpdate
 ---
 apiVersion: apps/v1
@@ -2427,6 +2440,9 @@ spec:
       containers:
       - args:
         - |
+          # containerd 2 leaves a limit of 1,024 files. This is what ovs-ctl sets.
+          ulimit -n 65535 2>/dev/null || ulimit -n "$(ulimit -Hn)"
+          grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4 >/tmp/mounted
           # A new machine has no database yet; one of an older version gets the new schema.
           db=/etc/openvswitch/conf.db schema=/usr/share/openvswitch/vswitch.ovsschema
           [ -e "$db" ] || ovsdb-tool create "$db" "$schema"
@@ -2437,6 +2453,17 @@ spec:
         - -ec
         image: fabric-ovs:dev
         imagePullPolicy: IfNotPresent
+        livenessProbe:
+          exec:
+            command:
+            - sh
+            - -ec
+            - |
+              [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+              [ -S /var/run/openvswitch/db.sock ]
+          initialDelaySeconds: 10
+          periodSeconds: 5
+          timeoutSeconds: 30
         name: ovsdb-server
         resources:
           requests:
@@ -2447,13 +2474,20 @@ spec:
             type: spc_t
         volumeMounts:
         - mountPath: /var/run/openvswitch
+          mountPropagation: HostToContainer
           name: run
         - mountPath: /etc/openvswitch
           name: database
       - args:
         - |
+          # containerd 2 leaves a limit of 1,024 files. This is what ovs-ctl sets.
+          ulimit -n 65535 2>/dev/null || ulimit -n "$(ulimit -Hn)"
+          grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4 >/tmp/mounted
           until ovs-vsctl --no-wait --timeout=2 init; do sleep 1; done
-          ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')"
+          version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')
+          ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$version"
+          # Before 3.4 it locks the whole stack of each thread, and there are more threads than processors.
+          case $version in 3.[0-3].*) lock= ;; *) lock=--mlockall ;; esac
           # Only the kernel datapath needs it; where there is no such module, bridges are of the userspace datapath.
           modprobe openvswitch || true
           # After a restart the kernel still has its flows. They stay until the agent has restored the tables and clears the flag, at most 10 s.
@@ -2462,7 +2496,7 @@ spec:
             ovs-vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true "external_ids:\"$mark\"=true"
             (sleep 10; ovs-vsctl --no-wait remove Open_vSwitch . other_config flow-restore-wait -- remove Open_vSwitch . external_ids "\"$mark\"") &
           fi
-          exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile --mlockall -vconsole:info -vfile:off
+          exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile $lock -vconsole:info -vfile:off
         command:
         - sh
         - -ec
@@ -2524,6 +2558,16 @@ spec:
                 # They would outlive ovs-vswitchd.
                 ip link delete br-phy
                 ip link delete br-phy-card
+        livenessProbe:
+          exec:
+            command:
+            - sh
+            - -ec
+            - |
+              [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+          initialDelaySeconds: 10
+          periodSeconds: 5
+          timeoutSeconds: 30
         name: ovs-vswitchd
         resources:
           requests:
@@ -2533,6 +2577,7 @@ spec:
           privileged: true
         volumeMounts:
         - mountPath: /var/run/openvswitch
+          mountPropagation: HostToContainer
           name: run
         - mountPath: /lib/modules
           name: modules

@@ -2103,6 +2103,16 @@ rules:
 - apiGroups:
   - ""
   resourceNames:
+  - kubeadm-config
+  - kube-proxy
+  - kube-proxy-config
+  resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resourceNames:
   - k-vswitch
   resources:
   - configmaps
@@ -2228,6 +2238,7 @@ metadata:
   name: fabric-node
   namespace: fabric-system
 spec:
+  minReadySeconds: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: fabric-node
@@ -2294,8 +2305,10 @@ spec:
           name: config
           readOnly: true
         - mountPath: /var/run/openvswitch
+          mountPropagation: HostToContainer
           name: ovs
         - mountPath: /run/fabric
+          mountPropagation: HostToContainer
           name: run
         - mountPath: /var/lib/fabric
           name: state
@@ -2403,5 +2416,5 @@ spec:
         name: tmp
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 1
+      maxUnavailable: 10%
     type: RollingUpdate

@@ -34,6 +34,11 @@
 {{- if $spec }}{{ toYaml $spec }}{{ end }}
 {{- end }}
 
+{{/* The API server refuses rollingUpdate beside another type. With --reuse-values, an earlier release's values may have no strategy. */}}
+{{- define "fabric.updateStrategy" -}}
+{{- toYaml (or (not .) (eq (get (default dict .) "type") "OnDelete") | ternary (dict "type" "OnDelete") .) }}
+{{- end }}
+
 {{/* Host and port of the agent's probes. */}}
 {{- define "fabric.probe" -}}
 {{- $address := get .Values.options "health-address" | default "127.0.0.1:9440" }}

@@ -9,8 +9,9 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: fabric-node}
   updateStrategy:
-    {{- /* The API server refuses rollingUpdate beside another type. */}}
-    {{- toYaml (eq .Values.agent.updateStrategy.type "OnDelete" | ternary (dict "type" "OnDelete") .Values.agent.updateStrategy) | nindent 4 }}
+    {{- include "fabric.updateStrategy" .Values.agent.updateStrategy | nindent 4 }}
+  # The time in which a ready agent updates its NodeNetwork.
+  minReadySeconds: 2
   template:
     metadata:
       labels:
@@ -61,6 +62,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             # Saves 12 to 21 MiB: each thread that SQLite has been in keeps an arena otherwise.
             - {name: MALLOC_ARENA_MAX, value: "1"}
+            {{- with .Values.agent.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           securityContext:
             capabilities:
               drop: [ALL]
@@ -98,8 +102,8 @@ spec:
             failureThreshold: 6
           volumeMounts:
             - {name: config, mountPath: /etc/fabric, readOnly: true}
-            - {name: ovs, mountPath: /var/run/openvswitch}
-            - {name: run, mountPath: /run/fabric}
+            - {name: ovs, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
+            - {name: run, mountPath: /run/fabric, mountPropagation: HostToContainer}
             - {name: state, mountPath: /var/lib/fabric}
             - {name: sysctl, mountPath: /host/proc/sys/net}
             - {name: cni-bin, mountPath: /opt/cni/bin}
@@ -112,6 +116,9 @@ spec:
             {{- end }}
             {{- if .Values.etcd.secretName }}
             - {name: etcd, mountPath: /etc/fabric-etcd, readOnly: true}
+            {{- end }}
+            {{- with .Values.agent.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         {{- if .Values.apiServer.host }}
@@ -159,4 +166,7 @@ spec:
         # .NET's own diagnostic socket and extracted libraries.
         - name: tmp
           emptyDir: {}
+        {{- with .Values.agent.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
 {{- end }}

@@ -8,9 +8,8 @@ metadata:
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: fabric-frr}
-  # Without graceful restart, routers drop a node's routes while its FRR restarts. So when that happens is the operator's choice.
   updateStrategy:
-    type: OnDelete
+    {{- include "fabric.updateStrategy" .Values.bgp.updateStrategy | nindent 4 }}
   template:
     metadata:
       labels: {app.kubernetes.io/name: fabric-frr}

@@ -28,9 +28,11 @@ metadata:
 spec:
   {{- $rules := $.Files.Get "monitoring/alerts.yaml" | fromYaml }}
   {{- $base := .alerts.manualUrl }}
-  {{- range (first $rules.groups).rules }}
-    {{- if $base }}
-      {{- $_ := set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $base) .annotations.runbook_url) }}
+  {{- range $rules.groups }}
+    {{- range .rules }}
+      {{- if $base }}
+        {{- $_ := set .annotations "runbook_url" (printf "%s/%s" (trimSuffix "/" $base) .annotations.runbook_url) }}
+      {{- end }}
     {{- end }}
   {{- end }}
   {{- toYaml $rules | nindent 2 }}

@@ -1,3 +1,24 @@
+{{- define "fabric.ovsStart" -}}
+# containerd 2 leaves a limit of 1,024 files. This is what ovs-ctl sets.
+ulimit -n 65535 2>/dev/null || ulimit -n "$(ulimit -Hn)"
+grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4 >/tmp/mounted
+{{- end }}
+{{- define "fabric.ovsLiveness" -}}
+# A container keeps the old directory when the host replaces /run/openvswitch.
+livenessProbe:
+  exec:
+    command:
+      - sh
+      - -ec
+      - |
+        [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+        {{- with . }}
+        [ -S /var/run/openvswitch/{{ . }} ]
+        {{- end }}
+  initialDelaySeconds: 10
+  periodSeconds: 5
+  timeoutSeconds: 30
+{{- end }}
 {{- if .Values.ovs.enabled }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -8,9 +29,8 @@ metadata:
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: fabric-ovs}
-  # A restart of ovs-vswitchd stops forwarding for a moment, so when it happens is the operator's choice.
   updateStrategy:
-    type: OnDelete
+    {{- include "fabric.updateStrategy" .Values.ovs.updateStrategy | nindent 4 }}
   template:
     metadata:
       labels: {app.kubernetes.io/name: fabric-ovs}
@@ -27,18 +47,20 @@ spec:
           command: [sh, -ec]
           args:
             - |
+              {{- include "fabric.ovsStart" . | nindent 14 }}
               # A new machine has no database yet; one of an older version gets the new schema.
               db=/etc/openvswitch/conf.db schema=/usr/share/openvswitch/vswitch.ovsschema
               [ -e "$db" ] || ovsdb-tool create "$db" "$schema"
               [ "$(ovsdb-tool needs-conversion "$db" "$schema")" = no ] || ovsdb-tool convert "$db" "$schema"
               exec ovsdb-server "$db" --remote=punix:/var/run/openvswitch/db.sock --pidfile -vconsole:info -vfile:off
+          {{- include "fabric.ovsLiveness" "db.sock" | nindent 10 }}
           securityContext:
             # Where SELinux enforces, an ordinary container may not write to the host's directories.
             seLinuxOptions: {type: spc_t}
           resources:
             {{- toYaml .Values.ovs.ovsdbResources | nindent 12 }}
           volumeMounts:
-            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: run, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
             - {name: database, mountPath: /etc/openvswitch}
         - name: ovs-vswitchd
           image: {{ include "fabric.image" .Values.ovs.image }}
@@ -46,8 +68,12 @@ spec:
           command: [sh, -ec]
           args:
             - |
+              {{- include "fabric.ovsStart" . | nindent 14 }}
               until ovs-vsctl --no-wait --timeout=2 init; do sleep 1; done
-              ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')"
+              version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')
+              ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$version"
+              # Before 3.4 it locks the whole stack of each thread, and there are more threads than processors.
+              case $version in 3.[0-3].*) lock= ;; *) lock=--mlockall ;; esac
               # Only the kernel datapath needs it; where there is no such module, bridges are of the userspace datapath.
               modprobe openvswitch || true
               # After a restart the kernel still has its flows. They stay until the agent has restored the tables and clears the flag, at most 10 s.
@@ -56,7 +82,8 @@ spec:
                 ovs-vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true "external_ids:\"$mark\"=true"
                 (sleep 10; ovs-vsctl --no-wait remove Open_vSwitch . other_config flow-restore-wait -- remove Open_vSwitch . external_ids "\"$mark\"") &
               fi
-              exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile --mlockall -vconsole:info -vfile:off
+              exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile $lock -vconsole:info -vfile:off
+          {{- include "fabric.ovsLiveness" "" | nindent 10 }}
           {{- if .Values.ovs.userspaceUnderlay }}
           # The userspace datapath sends and receives tunnel packets only at a bridge that has the node's address. The NIC stays with the kernel, so
           # that the node does not depend on Open vSwitch. br-phy has a second copy of the address, and nftables forwards between the two.
@@ -122,7 +149,7 @@ spec:
           resources:
             {{- toYaml .Values.ovs.vswitchdResources | nindent 12 }}
           volumeMounts:
-            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: run, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
             - {name: modules, mountPath: /lib/modules, readOnly: true}
       volumes:
         # Its sockets, which the agent mounts too.

@@ -50,7 +50,7 @@ spec:
             - --kubernetes=in-cluster
             - --node-name=$(NODE_NAME)
             - --health-address=127.0.0.1:9440
-            {{- range $name, $value := pick (include "fabric.options" . | fromYaml) "bridge-marker" "bridge-marker-prefix" }}
+            {{- range $name, $value := pick (include "fabric.options" . | fromYaml) "bgp-dir" "bridge-marker" "bridge-marker-prefix" }}
             - {{ printf "--%s=%s" $name $value | quote }}
             {{- end }}
             {{- if .Values.uninstall.force }}

@@ -10,8 +10,10 @@ spec:
     matchLabels: {app.kubernetes.io/name: fabric-node}
   updateStrategy:
     rollingUpdate:
-      maxUnavailable: 1
+      maxUnavailable: 10%
     type: RollingUpdate
+  # The time in which a ready agent updates its NodeNetwork.
+  minReadySeconds: 2
   template:
     metadata:
       labels:
@@ -93,8 +95,8 @@ spec:
             failureThreshold: 6
           volumeMounts:
             - {name: config, mountPath: /etc/fabric, readOnly: true}
-            - {name: ovs, mountPath: /var/run/openvswitch}
-            - {name: run, mountPath: /run/fabric}
+            - {name: ovs, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
+            - {name: run, mountPath: /run/fabric, mountPropagation: HostToContainer}
             - {name: state, mountPath: /var/lib/fabric}
             - {name: sysctl, mountPath: /host/proc/sys/net}
             - {name: cni-bin, mountPath: /opt/cni/bin}

@@ -8,7 +8,6 @@ metadata:
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: fabric-ovs}
-  # A restart of ovs-vswitchd stops forwarding for a moment, so when it happens is the operator's choice.
   updateStrategy:
     type: OnDelete
   template:
@@ -31,11 +30,26 @@ spec:
           command: [sh, -ec]
           args:
             - |
+              # containerd 2 leaves a limit of 1,024 files. This is what ovs-ctl sets.
+              ulimit -n 65535 2>/dev/null || ulimit -n "$(ulimit -Hn)"
+              grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4 >/tmp/mounted
               # A new machine has no database yet; one of an older version gets the new schema.
               db=/etc/openvswitch/conf.db schema=/usr/share/openvswitch/vswitch.ovsschema
               [ -e "$db" ] || ovsdb-tool create "$db" "$schema"
               [ "$(ovsdb-tool needs-conversion "$db" "$schema")" = no ] || ovsdb-tool convert "$db" "$schema"
               exec ovsdb-server "$db" --remote=punix:/var/run/openvswitch/db.sock --pidfile -vconsole:info -vfile:off
+          # A container keeps the old directory when the host replaces /run/openvswitch.
+          livenessProbe:
+            exec:
+              command:
+                - sh
+                - -ec
+                - |
+                  [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+                  [ -S /var/run/openvswitch/db.sock ]
+            initialDelaySeconds: 10
+            periodSeconds: 5
+            timeoutSeconds: 30
           securityContext:
             # Where SELinux enforces, an ordinary container may not write to the host's directories.
             seLinuxOptions: {type: spc_t}
@@ -44,7 +58,7 @@ spec:
               cpu: 20m
               memory: 32Mi
           volumeMounts:
-            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: run, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
             - {name: database, mountPath: /etc/openvswitch}
         - name: ovs-vswitchd
           image: fabric-ovs:dev
@@ -52,8 +66,14 @@ spec:
           command: [sh, -ec]
           args:
             - |
+              # containerd 2 leaves a limit of 1,024 files. This is what ovs-ctl sets.
+              ulimit -n 65535 2>/dev/null || ulimit -n "$(ulimit -Hn)"
+              grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4 >/tmp/mounted
               until ovs-vsctl --no-wait --timeout=2 init; do sleep 1; done
-              ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')"
+              version=$(ovs-vswitchd --version | sed -n 's/.*) //p;q')
+              ovs-vsctl --no-wait set Open_vSwitch . "ovs_version=$version"
+              # Before 3.4 it locks the whole stack of each thread, and there are more threads than processors.
+              case $version in 3.[0-3].*) lock= ;; *) lock=--mlockall ;; esac
               # Only the kernel datapath needs it; where there is no such module, bridges are of the userspace datapath.
               modprobe openvswitch || true
               # After a restart the kernel still has its flows. They stay until the agent has restored the tables and clears the flag, at most 10 s.
@@ -62,7 +82,18 @@ spec:
                 ovs-vsctl --no-wait set Open_vSwitch . other_config:flow-restore-wait=true "external_ids:\"$mark\"=true"
                 (sleep 10; ovs-vsctl --no-wait remove Open_vSwitch . other_config flow-restore-wait -- remove Open_vSwitch . external_ids "\"$mark\"") &
               fi
-              exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile --mlockall -vconsole:info -vfile:off
+              exec ovs-vswitchd unix:/var/run/openvswitch/db.sock --pidfile $lock -vconsole:info -vfile:off
+          # A container keeps the old directory when the host replaces /run/openvswitch.
+          livenessProbe:
+            exec:
+              command:
+                - sh
+                - -ec
+                - |
+                  [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+            initialDelaySeconds: 10
+            periodSeconds: 5
+            timeoutSeconds: 30
           securityContext:
             # It loads a kernel module and makes devices.
             privileged: true
@@ -71,7 +102,7 @@ spec:
               cpu: 100m
               memory: 128Mi
           volumeMounts:
-            - {name: run, mountPath: /var/run/openvswitch}
+            - {name: run, mountPath: /var/run/openvswitch, mountPropagation: HostToContainer}
             - {name: modules, mountPath: /lib/modules, readOnly: true}
       volumes:
         # Its sockets, which the agent mounts too.

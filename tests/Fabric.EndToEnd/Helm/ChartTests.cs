@@ -13,7 +13,7 @@ public sealed class ChartTests
         apiServer: {host: "fd00::1", port: 443}
         etcd: {secretName: etcd}
         agent: {podLabels: {team: net}, podAnnotations: {a: b}, updateStrategy: {type: OnDelete}}
-        ovs: {enabled: true, userspaceUnderlay: true}
+        ovs: {enabled: true, userspaceUnderlay: true, updateStrategy: {type: RollingUpdate}}
         crds: {ovn4nfv: true}
         monitoring: {labels: {a: b}, podMonitor: {enabled: true}, alerts: {enabled: true, manualUrl: "https://git.example/"}, dashboard: {enabled: true}}
         """;
@@ -82,7 +82,7 @@ public sealed class ChartTests
 
         var port = One(rendered, "DaemonSet", "fabric-node")["spec"]!["template"]!["spec"]!["containers"]![0]!["ports"]![0]!;
         Assert.Equal($"{port["name"]}", $"{One(rendered, "PodMonitor", "fabric-node")["spec"]!["podMetricsEndpoints"]![0]!["port"]}");
-        Assert.All(One(rendered, "PrometheusRule", "fabric")["spec"]!["groups"]![0]!["rules"]!.AsArray(),
+        Assert.All(One(rendered, "PrometheusRule", "fabric")["spec"]!["groups"]!.AsArray().SelectMany(group => group!["rules"]!.AsArray()),
             rule => Assert.StartsWith("https://git.example/docs/", $"{rule!["annotations"]!["runbook_url"]}", StringComparison.Ordinal));
         Assert.Equal(File.ReadAllText(Path.Combine(HelmTool.Chart, "monitoring", "dashboard.json")),
             $"{One(rendered, "ConfigMap", "fabric-dashboard")["data"]!["fabric.json"]}");
@@ -95,6 +95,43 @@ public sealed class ChartTests
         Assert.NotEqual(Template(""), Template("options: {bfd: on}"));
 
         static string Template(string values) => One(Render(values), "DaemonSet", "fabric-node")["spec"]!["template"]!.ToJsonString();
+    }
+
+    [SkippableFact]
+    public void A_rollout_of_the_agents_has_ten_rounds_and_the_other_pods_wait_unless_their_values_say_otherwise()
+    {
+        // The second is what --reuse-values makes of an earlier release's values.
+        foreach (var bgp in (string[])["{}", "{updateStrategy: null}"])
+        {
+            var rendered = Render($"options: {{bgp: frr}}\nbgp: {bgp}\novs: {{enabled: true, updateStrategy: {{type: RollingUpdate}} }}");
+            Assert.Equal(["""{"rollingUpdate":{"maxUnavailable":"10%"},"type":"RollingUpdate"}""", """{"type":"OnDelete"}""", """{"type":"RollingUpdate"}"""],
+                ((string[])["node", "frr", "ovs"]).Select(name => One(rendered, "DaemonSet", $"fabric-{name}")["spec"]!["updateStrategy"]!.ToJsonString()));
+        }
+    }
+
+    /// <summary>Most also run on a cluster, but those for other plugins' nodes can't.</summary>
+    [SkippableFact]
+    public void The_chart_takes_the_values_of_each_command_in_the_manual_and_no_upgrade_waits_for_OnDelete()
+    {
+        Skip.If(HelmTool.Missing is not null, HelmTool.Missing);
+        var folder = Directory.CreateTempSubdirectory("fab-t");
+        try
+        {
+            var pages = Directory.GetFiles(Path.Combine(LabCheckout.Root, "docs"), "*.md", SearchOption.AllDirectories).Select(File.ReadAllText)
+                .Where(page => page.Contains("$ helm ", StringComparison.Ordinal)).ToList();
+            foreach (var (name, content) in pages.SelectMany(Manual.FilesOf))
+                File.WriteAllText(Path.Combine(folder.FullName, name), content);
+            var commands = pages.SelectMany(Manual.CommandsOf).Where(command => command.Split(' ') is ["helm", "install" or "upgrade" or "rollback", ..]).ToList();
+            Assert.DoesNotContain(commands,
+                command => !command.StartsWith("helm install", StringComparison.Ordinal) && command.Contains("--wait", StringComparison.Ordinal));
+            Assert.All(commands.Where(command => command.Contains("charts/fabric", StringComparison.Ordinal)), command => LabCommand.Run("bash", "-ec",
+                $"cd {folder.FullName}; API_HOST=192.0.2.1 API_PORT=6443; {HelmTool.Folder}/helm template fabric {HelmTool.Chart} "
+                + command.Split("charts/fabric")[1].Replace("--reset-then-", "--", StringComparison.Ordinal).Replace("--reuse-values", "", StringComparison.Ordinal)));
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     private static string Render(string values) => HelmTool.Run(values, "template", "fabric", HelmTool.Chart, "--namespace", "fabric-system");

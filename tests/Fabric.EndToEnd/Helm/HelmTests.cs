@@ -19,6 +19,7 @@ public sealed class HelmTests(HelmLab lab) : IClassFixture<HelmLab>
         var manual = new Manual(lab.Cluster);
         LabKubeadm.DescribeControllerManager(lab.Cluster, KubeletLab.ClusterCidr);
         manual.Run(Page, "Install");
+        Assert.Equal("True True", manual.Shell("""kubectl get nodenetworks -o jsonpath='{..conditions[?(@.type=="Ready")].status}'"""));
         var pods = await lab.PodsAsync("web");
         var data = Data();
         using (LabTraffic.Serve(pods[1].Network!, Port, "web"))
@@ -37,6 +38,10 @@ public sealed class HelmTests(HelmLab lab) : IClassFixture<HelmLab>
             await MustRunAsync("dev");
             manual.Run(Page, "Take over an installation from the manifests");
             await MustRunAsync("0.1.0");
+            // kubectl has set the same value as Helm.
+            manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reuse-values --set agent.resources.requests.cpu=200m");
+            await MustRunAsync("0.1.0");
+            MustInstallIntoAReplacedDirectory(lab.Kubelets[1]);
         }
 
         manual.Shell("kubectl delete daemonset web --cascade=foreground");
@@ -57,6 +62,15 @@ public sealed class HelmTests(HelmLab lab) : IClassFixture<HelmLab>
         Task MustReachAsync() => LabWait.UntilAsync(
             async () => await LabTraffic.AskAsync(pods[0].Network!, $"{pods[1].Addresses[0]}", Port) is not null, "the pods reach each other", Long);
     });
+
+    private void MustInstallIntoAReplacedDirectory(LabKubelet node)
+    {
+        node.Shell("mv /opt/cni/bin /opt/cni/old; mkdir /opt/cni/bin");
+        var loopback = $"{node.Host.Folder}/opt/cni/bin/loopback";
+        LabWait.Until(() => File.Exists(loopback), "the agent installs its plugins in the new directory", Long);
+        Assert.Equal(File.ReadAllBytes($"{node.Host.Folder}/opt/cni/bin/fabric-cni"), File.ReadAllBytes(loopback));
+        lab.WaitForAgents();
+    }
 
     /// <summary>The certificate authority, and the identity of the journals' definition.</summary>
     private string Data()

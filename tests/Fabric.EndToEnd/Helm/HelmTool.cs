@@ -7,6 +7,8 @@ internal static class HelmTool
 {
     public static string Folder { get; } = LabCommand.Run(Path.Combine(LabCheckout.Root, "scripts", "install-helm.sh")).Trim();
 
+    public static string Helm3Folder => LabCommand.Run(Path.Combine(LabCheckout.Root, "scripts", "install-helm.sh"), "3").Trim();
+
     public static string? Missing => Folder.Length == 0 ? "micromamba is missing, so Helm can't be installed" : null;
 
     public static string Chart { get; } = Path.Combine(LabCheckout.Root, "charts", "fabric");
