@@ -6,10 +6,10 @@ public sealed partial class LabContainerd
 {
     private const string BinDir = "/opt/cni/bin", ConfDir = "/etc/cni/net.d";
 
-    /// <summary>Starts it on a host of its own, with the directories for CNI that runtimes have by default.</summary>
+    /// <summary>Starts it on a host of its own, with the directories for CNI that runtimes have by default. They are empty, as on RKE2.</summary>
     public static LabContainerd Start(ILabNode node, LabHost host)
     {
-        AddLoopback(Directory.CreateDirectory(host.Folder + BinDir).FullName);
+        Directory.CreateDirectory(host.Folder + BinDir);
         Directory.CreateDirectory(host.Folder + ConfDir);
         var made = Start(node.Namespace, host, BinDir, ConfDir);
         // Where an agent looks it up. The machine's own, of which the host has a copy, may name other directories.

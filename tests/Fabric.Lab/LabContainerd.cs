@@ -100,10 +100,10 @@ public sealed partial class LabContainerd : IDisposable
     /// <summary>Starts it again after <see cref="Kill"/>, on what it left.</summary>
     public void Start()
     {
-        // exec: the process that is known here is containerd itself, also behind nsenter and sh.
+        // exec: the process that is known here is containerd itself, also behind nsenter and sh. The limit is that of containerd 2's service.
         var start = new ProcessStartInfo("nsenter",
         [
-            $"--net={_network.NetnsPath}", "--", "sh", "-c", "log=$1; shift; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", LogFile,
+            $"--net={_network.NetnsPath}", "--", "sh", "-c", "log=$1; shift; ulimit -Sn 1024; exec \"$@\" >>\"$log\" 2>&1 </dev/null", "sh", LogFile,
             .. _host?.Command ?? [], "containerd", "--config", ConfigurationFile,
         ]);
         start.Environment["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
@@ -166,7 +166,9 @@ public sealed partial class LabContainerd : IDisposable
     {
         try
         {
-            return _runtime.Status(new StatusRequest(), deadline: DateTime.UtcNow.AddSeconds(1)).Status.Conditions.Count > 0;
+            // Not Status: containerd 2 asks the CNI plugin then, which waits for its agent.
+            _runtime.ListPodSandbox(new ListPodSandboxRequest(), deadline: DateTime.UtcNow.AddSeconds(1));
+            return true;
         }
         catch (RpcException)
         {

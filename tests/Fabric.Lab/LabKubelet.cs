@@ -62,6 +62,9 @@ public sealed class LabKubelet : IDisposable
         return new LabKubelet(host, runtime, process);
     }
 
+    /// <summary>Runs a script on its host.</summary>
+    public string Shell(string script) => LabCommand.Run(Runtime.Enter[0], [.. Runtime.Enter.Skip(1), "sh", "-ec", script]);
+
     /// <summary>Ends it, containerd and all that they run. Pods are not detached.</summary>
     public void Dispose() => _cleanup.Dispose();
 

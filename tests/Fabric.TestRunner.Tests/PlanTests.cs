@@ -13,11 +13,11 @@ public sealed class PlanTests
         s_checkout.TestProjects.SelectMany(s_checkout.ClassesOf, (project, found) => (project, found));
 
     [Fact]
-    public void Every_class_is_in_a_shard_and_in_at_most_one_for_each_kernel() => Assert.All(AllClasses, found =>
+    public void Every_class_is_in_a_shard_and_in_at_most_one_for_each_kernel_and_release() => Assert.All(AllClasses, found =>
     {
-        var kernels = JobsWith(s_shards, found.Project, found.Class).Select(job => job.Kernel).ToList();
-        Assert.NotEmpty(kernels);
-        Assert.Distinct(kernels);
+        var systems = JobsWith(s_shards, found.Project, found.Class).Select(job => (job.Kernel, job.Release)).ToList();
+        Assert.Contains(systems, system => system.Release is null);
+        Assert.Distinct(systems);
     });
 
     /// <summary>Otherwise a change to such a class could leave the result of the shard that runs it valid.</summary>
@@ -67,8 +67,8 @@ public sealed class PlanTests
     {
         Assert.Contains(Assert.Single(new Request(IsFull: true, null, ["unit"]).Select(s_checkout, s_shards)), s_shards);
 
-        var part = Assert.Single(new Request(IsFull: true, null, ["Fabric.Ovs.Tests"]).Select(s_checkout, s_shards));
-        Assert.Equal("tests/Fabric.Ovs.Tests", Assert.Single(part.Jobs).Project);
+        var part = Assert.Single(new Request(IsFull: true, null, ["Fabric.Policy.Tests"]).Select(s_checkout, s_shards));
+        Assert.Equal("tests/Fabric.Policy.Tests", Assert.Single(part.Jobs).Project);
         Assert.DoesNotContain(part, s_shards);
     }
 

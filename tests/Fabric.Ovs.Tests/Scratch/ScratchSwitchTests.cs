@@ -78,7 +78,7 @@ public sealed class ScratchSwitchTests(OvsBridge ovs) : IDisposable
         }
 
         Assert.Equal(2, pids.Length);
-        Assert.Contains("3.", await UnixctlClient.Find(folder).CallAsync("version", [], _deadline.Token), StringComparison.Ordinal);
+        Assert.Matches(@"^ovs-vswitchd .* \d+\.\d+", await UnixctlClient.Find(folder).CallAsync("version", [], _deadline.Token));
         var used = await Assert.ThrowsAsync<ScratchSwitchException>(
             () => ScratchSwitch.StartAsync(folder, TimeProvider.System, _deadline.Token));
         Assert.Equal($"{folder} is not an empty folder", used.Message);

@@ -26,7 +26,7 @@ internal static class Features
     public static IReadOnlyList<Part> Of(Checkout checkout, string feature) =>
     [
         .. from job in Shards.Of(checkout).SelectMany(shard => shard.Jobs).OfType<TestJob>()
-           where job.Kernel != Kernel.Debian && !job.Needs.HasFlag(Needs.Images)
+           where job is { Kernel: not Kernel.Debian, Release: null } && !job.Needs.HasFlag(Needs.Images)
            from selected in checkout.ClassesOf(job.Project)
            where job.Classes.Contains(selected) && ClassSelection.Of(Classes[feature]).Contains(selected)
            let name = job.Kernel == Kernel.Host ? job.ProjectName

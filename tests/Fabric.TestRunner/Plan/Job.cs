@@ -27,6 +27,9 @@ internal abstract record Job(string Project, Kernel Kernel)
 
     /// <summary>The option of scripts/test-kernel.sh that starts Kubernetes outside the guest; null if the job needs none.</summary>
     public string? Outside { get; init; }
+
+    /// <summary>The Debian release whose programs it uses, as scripts/on-debian.sh names it; null: this machine's.</summary>
+    public string? Release { get; init; }
 }
 
 /// <summary>Tests of one project.</summary>

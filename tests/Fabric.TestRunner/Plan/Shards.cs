@@ -16,11 +16,12 @@ internal static class Shards
     private static readonly (string Name, int Minutes, Needs Needs, string[] Classes)[] s_endToEnd =
     [
         ("check", 20, Needs.Images, ["Checks/Check"]),
+        ("check-faults", 15, Needs.Images, ["Checks/CheckDiagnosis"]),
         ("operations", 20, Needs.Images, ["DocumentedOperation"]),
         ("install", 15, Needs.Images, ["Helm/Helm", "OvsInPod"]),
         ("migration", 15, Needs.Images, ["Flannel/FlannelMigration", "Kubelet"]),
         ("guides", 20, Needs.Images, ["GuideExample", "Routing/RoutingGuide", "KubeletService", "Egress/KubeletEgress"]),
-        ("packages", 10, Needs.Images | Needs.Package | Needs.Arm64, ["Image", "Package", "Arm64"]),
+        ("packages", 10, Needs.Images | Needs.Package | Needs.Arm64, ["Image", "ImageContent", "Package", "Arm64"]),
         ("upgrade", 10, Needs.EarlierAgents, ["*Upgrade", "Checks/DryRun"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecord"]),
         ("services", 15, Needs.None, ["*Service*", "KubeProxy*"]),
@@ -45,7 +46,9 @@ internal static class Shards
                 InGuest(EndToEnd, ClassSelection.Of("Tunnel", "Flannel/Flannel", "NetworkPolicy")),
                 InGuest("tests/Fabric.Linux.Tests", ClassSelection.Of("RouteNetlink")).Where("Tier=kernel")),
             new("debian-kernel", Minutes(15), InGuest(KernelTests).Where("(Debian=quick|Debian=all)") with { Kernel = Kernel.Debian }),
+            .. Releases.KernelShards,
             .. EndToEndShards(),
+            .. Releases.UserspaceShards,
             new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui }),
             new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
             new("web-ui", Minutes(5), OnHost("tests/Fabric.Browser")),
@@ -60,8 +63,8 @@ internal static class Shards
             new("simulation-node", Minutes(20), OnHost(Simulation, ClassSelection.Of("Machine/*", "Node/*"))),
             new("simulation-features", Minutes(20), OnHost(Simulation, new(null, ["Cluster/ClusterSimulation", "Machine/*", "Node/*"]))),
         ];
-        var others = checkout.TestProjects.Except(named.Concat(simulations).SelectMany(shard => shard.Jobs).Where(job => job.Kernel == Kernel.Host)
-            .Select(job => job.Project));
+        var others = checkout.TestProjects.Except(named.Concat(simulations).SelectMany(shard => shard.Jobs)
+            .Where(job => job is { Kernel: Kernel.Host, Release: null }).Select(job => job.Project));
         return [.. named, new("unit", Minutes(10), [.. others.Where(project => project != KernelTests).Select(project => OnHost(project))]), .. simulations];
     }
 

@@ -41,7 +41,7 @@ internal static partial class ShardInputs
     }
 
     /// <summary>The runner is no input, so that a change to one shard's definition leaves the other results valid. This is what the runner decides.</summary>
-    private static string Describe(Checkout checkout, Job job) => $"{job.Project} {job.Kernel} {job.Outside} " + job switch
+    private static string Describe(Checkout checkout, Job job) => $"{job.Project} {job.Kernel} {job.Outside} {job.Release} " + job switch
     {
         TestJob tests => $"{tests.Condition} {string.Join(' ', checkout.ClassesOf(job.Project).Where(tests.Classes.Contains).Select(found => found.FullName))}",
         ProgramJob program => string.Join(' ', program.Arguments),

@@ -1,22 +1,35 @@
 namespace Fabric.TestRunner;
 
-/// <summary>Downloads or builds each guest's kernel once, when a part first needs it.</summary>
+/// <summary>Downloads or builds each guest's kernel and each other Debian release once, when a part first needs it.</summary>
 /// <param name="mayBuild">Whether the run may wait for the build of User-Mode Linux.</param>
 internal sealed class Guests(Machine machine, bool mayBuild, CancellationToken cancellationToken)
 {
-    private readonly Dictionary<Kernel, Task<TestResult?>> _prepared = [];
+    private readonly Dictionary<string, Task<TestResult?>> _prepared = [];
 
     /// <summary>The value of GUEST for scripts/guest.sh.</summary>
     public static string NameOf(Kernel kernel) => kernel == Kernel.Uml ? "uml" : "debian";
 
-    /// <returns>Null if jobs can run under the kernel, else the result that they get instead.</returns>
-    public Task<TestResult?> PrepareAsync(Kernel kernel)
+    /// <returns>Null if the job can run, else the result that it gets instead.</returns>
+    public async Task<TestResult?> PrepareAsync(Job job) => await OnceAsync($"{job.Kernel}", () => PrepareKernelAsync(job.Kernel))
+        ?? (job.Release is { } release ? await OnceAsync(release, () => PrepareReleaseAsync(release)) : null);
+
+    private Task<TestResult?> OnceAsync(string name, Func<Task<TestResult?>> prepare)
     {
         lock (_prepared)
-            return _prepared.TryGetValue(kernel, out var known) ? known : _prepared[kernel] = PrepareOnceAsync(kernel);
+            return _prepared.TryGetValue(name, out var known) ? known : _prepared[name] = prepare();
     }
 
-    private async Task<TestResult?> PrepareOnceAsync(Kernel kernel)
+    private async Task<TestResult?> PrepareReleaseAsync(string release)
+    {
+        var name = $"the tests on Debian {release}";
+        if (!Environment.IsPrivilegedProcess)
+            return new TestResult(name, Outcome.Skipped, Detail: "they need root");
+        string[] install = [Machine.Script("on-debian.sh"), release, Machine.Script("install-dependencies.sh"), "nodes", "etcd", "containerd", "bgp", "tests"];
+        return await ChildProcess.SucceedsAsync(install, cancellationToken)
+            ? null : new TestResult(name, Outcome.Failed, Detail: "its packages are missing; the cause is printed above");
+    }
+
+    private async Task<TestResult?> PrepareKernelAsync(Kernel kernel)
     {
         const string Name = "the tests on the kernel datapath";
         if (kernel == Kernel.Host)

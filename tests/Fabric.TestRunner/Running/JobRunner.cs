@@ -64,6 +64,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
     private IEnumerable<string> Launcher(Job job, string files, Lane lane) =>
     [
         "nice", "-n", $"{(int)lane}",
+        .. job.Release is { } release ? [Machine.Script("on-debian.sh"), release] : Array.Empty<string>(),
         // A guest's setup changes the network, so it is isolated in any case.
         .. machine.CanIsolate || job.Kernel != Kernel.Host
             ? [.. Machine.Isolation, Machine.Script("test-isolated.sh"), $"{files}.left"] : Array.Empty<string>(),

@@ -26,9 +26,10 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
             return null;
         var kubernetes = await ChildProcess.CaptureAsync([Script("install-kubernetes.sh")], cancellationToken);
         // Tests ask these scripts for the paths, but can't download anything in their network namespace.
-        foreach (var tool in withSlowTools ? ["helm", "actionlint", "prometheus", "coredns"] : (string[])["helm", "actionlint"])
+        string[][] tools = [["helm"], ["actionlint"], .. withSlowTools ? [["helm", "3"], ["prometheus"], ["coredns"]] : Array.Empty<string[]>()];
+        foreach (var tool in tools)
         {
-            if (kubernetes.ExitCode != 0 || (await ChildProcess.CaptureAsync([Script($"install-{tool}.sh")], cancellationToken)).ExitCode != 0)
+            if (kubernetes.ExitCode != 0 || (await ChildProcess.CaptureAsync([Script($"install-{tool[0]}.sh"), .. tool[1..]], cancellationToken)).ExitCode != 0)
                 return null;
         }
         var canIsolate = Environment.GetEnvironmentVariable("FABRIC_TEST_ISOLATE") != "0" && Environment.IsPrivilegedProcess
@@ -36,7 +37,7 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
         return new Machine(canIsolate, await ChildProcess.SucceedsAsync([Script("guest.sh"), "--needed"], cancellationToken), kubernetes.Output);
     }
 
-    /// <summary>What a shard's result depends on besides the checkout: the versions of what the images are made of, and variables that change tests.</summary>
+    /// <summary>What a shard's result depends on besides the checkout: the versions of the programs that tests run, and variables that change tests.</summary>
     public static async Task<string> DescribeAsync(CancellationToken cancellationToken)
     {
         const string Versions = "dotnet --version; dpkg-query --show openvswitch-switch frr containerd nftables 2>/dev/null";

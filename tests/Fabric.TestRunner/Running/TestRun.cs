@@ -26,7 +26,7 @@ internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
         var compilation = _builder.CompileAsync(parts, cancellationToken);
         var machine = await preparation;
         var guests = machine is null ? null : new Guests(machine, isFull, cancellationToken);
-        var kernels = parts.ToDictionary(part => part, part => guests is null ? [] : part.Jobs.Select(job => guests.PrepareAsync(job.Kernel)).ToList());
+        var kernels = parts.ToDictionary(part => part, part => guests is null ? [] : part.Jobs.Select(job => guests.PrepareAsync(job)).ToList());
         if (!await compilation || machine is null)
         {
             // It counts as a test, so that no red run ends in "0 failed".
