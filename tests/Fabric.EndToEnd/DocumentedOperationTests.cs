@@ -41,6 +41,7 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
         ApplyService();
         LabKubeadm.InstallKubeProxy(lab.Cluster, KubeletLab.ClusterCidr);
         guide.Shell("kubectl apply --server-side -f k8s/fabric.yaml");
+        guide.Run("operate/security.md", "The agent's permissions");
         lab.WaitForAgents();
         var pods = await lab.PodsAsync("web", "client");
         Assert.DoesNotContain(" warn: ", guide.Shell("kubectl logs -n fabric-system --all-pods --tail=-1 daemonset/fabric-node"), StringComparison.Ordinal);
@@ -52,17 +53,19 @@ public sealed class DocumentedOperationTests(KubeadmLab lab) : IClassFixture<Kub
             await MustServeAsync(pods[1], byKubeProxy: true);
             foreach (var (heading, image) in new[] { ("Upgrade", KubeadmLab.NextImage), ("Roll back", "fabric:dev"), ("Upgrade", KubeadmLab.NextImage) })
             {
-                guide.Run("install/upgrade.md", heading);
+                guide.Run("install/upgrade.md", $"{heading} with the manifests");
                 Assert.Equal(image, guide.Shell("kubectl get -n fabric-system daemonset/fabric-node -o jsonpath={.spec.template.spec.containers[0].image}"));
                 await MustServeAsync(pods[1], byKubeProxy: true);
             }
             Assert.Contains("the upgrade is final", guide.Run("install/upgrade.md", "Finalize"), StringComparison.Ordinal);
-            guide.Run("guides/services.md", "Switch with the manifests");
+            guide.Run("install/kubernetes.md", "Without kube-proxy");
             guide.Run("guides/services.md", "Delete kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
-            guide.Run("guides/services.md", "Roll back to kube-proxy");
+            guide.Run("guides/services.md", "Roll back to kube-proxy",
+                edit: command => command.StartsWith("helm ", StringComparison.Ordinal) ? "kubectl apply --server-side -f k8s/fabric.yaml" : command);
+            guide.Shell("kubectl delete configmap fabric-api-server -n fabric-system");
             await MustServeAsync(pods[1], byKubeProxy: true);
-            guide.Run("guides/services.md", "Switch with the manifests");
+            guide.Run("install/kubernetes.md", "Without kube-proxy");
             guide.Run("guides/services.md", "Delete kube-proxy");
             await MustServeAsync(pods[1], byKubeProxy: false);
         }

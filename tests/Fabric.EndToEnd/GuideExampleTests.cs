@@ -54,6 +54,14 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
         lab.Manual.Run(Guide, "See the traffic");
         lab.Manual.Run(Guide, "Suggest policies");
         Assert.Contains("stock-observed", lab.Manual.Shell("kubectl get networkpolicies -n store"), StringComparison.Ordinal);
+
+        using var collector = new TlsCollector(lab.Underlay, "192.0.2.11", 4318, Path.Combine(lab.Cluster.Folder, "collector"));
+        lab.Manual.Shell($"cp {collector.CaFile} ca.crt");
+        lab.Manual.Run("reference/flow-records.md", "Credentials and certificates");
+        var request = collector.ReceiveAsync();
+        await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(cart.Network!, $"{stock.Addresses[0]}", Port) is not null && request.IsCompleted,
+            "an agent exports over TLS", Long);
+        Assert.Contains("Authorization: Bearer TOKEN", await request);
     });
 
     [SkippableFact]

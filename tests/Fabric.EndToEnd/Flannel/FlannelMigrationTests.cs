@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>The commands of docs/guides/migration.md, on three kubelets.</summary>
+/// <summary>The commands of docs/guides/migration.md, on three kubelets. Other tests use Helm 4, and this one Helm 3.</summary>
 /// <remarks>flanneld is not packaged, so <see cref="FlannelNode"/> does its work. Pods are attached by the bridge plugin, to which flannel's delegates.</remarks>
 [Collection(KubeletLab.Users)]
 [Trait("Tier", "all")]
@@ -49,7 +49,7 @@ public sealed class FlannelMigrationTests(HelmLab lab) : IClassFixture<HelmLab>
     private void CreateFlannelCluster()
     {
         lab.AddNode();
-        _manual = new Manual(lab.Cluster);
+        _manual = new Manual(lab.Cluster, HelmTool.Helm3Folder);
         LabKubeadm.DescribeControllerManager(lab.Cluster, KubeletLab.ClusterCidr);
         _flannel = [.. lab.Nodes.Cast<LabNode>().Select(node => new FlannelNode(node, PodCidrOf(node)))];
         foreach (var (i, flannel) in _flannel.Index())
@@ -70,7 +70,7 @@ public sealed class FlannelMigrationTests(HelmLab lab) : IClassFixture<HelmLab>
     {
         var (flannel, root) = (_flannel[node], lab.Kubelets[node].Host.Folder);
         flannel.Start([.. _flannel.Where(peer => peer != flannel)]);
-        foreach (var plugin in (string[])["bridge", "host-local"])
+        foreach (var plugin in (string[])["bridge", "host-local", "loopback"])
             File.Copy($"/usr/lib/cni/{plugin}", Path.Combine(Directory.CreateDirectory($"{root}/opt/cni/bin").FullName, plugin), overwrite: true);
         File.WriteAllText(Path.Combine(Directory.CreateDirectory($"{root}/etc/cni/net.d").FullName, "10-flannel.conflist"), $$$"""
             {"cniVersion": "0.3.1", "name": "cbr0", "plugins": [{

@@ -2,7 +2,7 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>A cluster that is as the guides assume it: Fabric is installed, and the outside routes 192.0.2.0/24 to the nodes' link.</summary>
+/// <summary>A cluster that is as the guides assume it: Helm has installed Fabric, and the outside routes 192.0.2.0/24 to the nodes' link.</summary>
 public sealed class GuideLab : KubeletServiceLab
 {
     /// <summary>The guides' image. Here it is an idle one, and tests listen in the pods' namespaces.</summary>
@@ -11,6 +11,8 @@ public sealed class GuideLab : KubeletServiceLab
     private Manual? _manual;
 
     internal Manual Manual => _manual ??= Prepare();
+
+    protected override string? Missing => base.Missing ?? HelmTool.Missing ?? LabKubeadm.Missing;
 
     protected override void Load(LabContainerd runtime)
     {
@@ -22,8 +24,9 @@ public sealed class GuideLab : KubeletServiceLab
     {
         var manual = new Manual(Cluster);
         ServiceLab.MakeOutside(Underlay);
+        LabKubeadm.UploadConfiguration(Cluster, ClusterCidr);
+        manual.Shell("echo 'image: {tag: dev}' >values.yaml");
         manual.Run("guides/services.md", "Create a cluster without kube-proxy");
-        manual.Run("operate/security.md", "The agent's permissions");
         WaitForAgents();
         Cluster.Kubectl("wait", "--for=condition=Ready", "nodes", "--all", "--timeout=60s");
         Underlay.Namespace.Ip("route", "replace", "192.0.2.0/24", "dev", LabUnderlay.Device, "src", ServiceLab.Outside);

@@ -15,7 +15,8 @@ public sealed partial class Manual
     private readonly string _folder;
     private readonly Dictionary<string, string> _environment;
 
-    public Manual(LabKubernetes cluster)
+    /// <param name="helm">The folder of another Helm than the usual one.</param>
+    public Manual(LabKubernetes cluster, string? helm = null)
     {
         _folder = Path.Combine(cluster.Folder, "checkout");
         Directory.CreateDirectory(_folder);
@@ -28,7 +29,7 @@ public sealed partial class Manual
         {
             ["KUBECONFIG"] = cluster.AdminKubeconfig,
             ["KUBECACHEDIR"] = Path.Combine(_folder, "cache"),
-            ["PATH"] = $"{LabCheckout.Out}:{LabKubernetes.Assets}:{HelmTool.Folder}:{Environment.GetEnvironmentVariable("PATH")}",
+            ["PATH"] = $"{LabCheckout.Out}:{LabKubernetes.Assets}:{helm ?? HelmTool.Folder}:{Environment.GetEnvironmentVariable("PATH")}",
             ["XDG_CACHE_HOME"] = Path.Combine(_folder, "cache"),
             ["API_HOST"] = new Uri(cluster.Url).Host,
             ["API_PORT"] = cluster.Port.ToString(CultureInfo.InvariantCulture),
@@ -43,13 +44,15 @@ public sealed partial class Manual
     /// <summary>Saves a section's files and runs its commands. A command must succeed, or else come to print the output that the page shows.</summary>
     /// <param name="node">The node that the page calls node-a. Commands with the prompt <c>#</c> run on it.</param>
     /// <param name="afterCommand">Lets a test do what a missing part of the cluster would.</param>
+    /// <param name="edit">Changes each command as the page's text tells some readers to.</param>
     /// <returns>What they printed.</returns>
     /// <remarks>The lab has no registry, and its nodes have the images already, so skopeo is not run.</remarks>
-    public string Run(string page, string heading, (string Name, LabKubelet Kubelet)? node = null, Action<string>? afterCommand = null)
+    public string Run(
+        string page, string heading, (string Name, LabKubelet Kubelet)? node = null, Action<string>? afterCommand = null, Func<string, string>? edit = null)
     {
         var section = Section(page, heading);
-        foreach (Match file in NamedFile().Matches(section))
-            File.WriteAllText(Path.Combine(_folder, file.Groups["name"].Value), file.Groups["content"].Value);
+        foreach (var (file, content) in FilesOf(section))
+            File.WriteAllText(Path.Combine(_folder, file), content);
         if (node is var (name, kubelet))
         {
             section = NodeCommand().Replace(
@@ -58,7 +61,7 @@ public sealed partial class Manual
         var commands = Command().Matches(section.Replace("--node node-a", "--node node1", StringComparison.Ordinal));
         Assert.NotEmpty(commands);
         var printed = new StringBuilder();
-        foreach (var (command, output) in commands.Select(c => (c.Groups["command"].Value, c.Groups["output"].Value)))
+        foreach (var (command, output) in commands.Select(c => ((edit ?? (same => same))(c.Groups["command"].Value), c.Groups["output"].Value)))
         {
             if (command.StartsWith("skopeo ", StringComparison.Ordinal))
                 continue;
@@ -67,6 +70,12 @@ public sealed partial class Manual
         }
         return printed.ToString();
     }
+
+    /// <summary>The files that a page has its reader save, by name.</summary>
+    public static Dictionary<string, string> FilesOf(string text) =>
+        NamedFile().Matches(text).ToDictionary(file => file.Groups["name"].Value, file => file.Groups["content"].Value);
+
+    public static IEnumerable<string> CommandsOf(string text) => Command().Matches(text).Select(command => command.Groups["command"].Value);
 
     public string Shell(string command) =>
         LabCommand.Run("bash", ["-ec", $"cd \"$0\"; {command}", _folder], _environment, deadline: CommandTimeout);

@@ -21,7 +21,7 @@ public sealed class UserClusterLab : RoutingGuideLab
 
     protected override string? Missing => LabDatapath.Default.IsKernel ? base.Missing : "needs the kernel datapath: make test-all SHARD=kernel-cluster runs it";
 
-    /// <summary>Adds what the cluster has before Fabric is installed. The router is in the underlay's namespace.</summary>
+    /// <summary>Adds what the cluster has before Fabric is installed. Only kube-proxy's ConfigMap names the pod CIDRs. The router is on the underlay.</summary>
     /// <returns>CoreDNS.</returns>
     internal IDisposable Prepare()
     {
@@ -40,7 +40,6 @@ public sealed class UserClusterLab : RoutingGuideLab
                 sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
                 """);
         }
-        LabKubeadm.DescribeControllerManager(Cluster, PodCidrs);
         WaitForNodeObjects();
         LabKubeadm.InstallKubeProxy(Cluster, PodCidrs);
         return LabCoreDns.Start(Cluster, Underlay, ServiceLab.Outside);

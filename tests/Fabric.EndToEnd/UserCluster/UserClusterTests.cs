@@ -58,7 +58,7 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
         using var shop = LabTraffic.Serve((await lab.RunningAsync("shop-")).Single().Network!, 80, "shop");
         await MustServeTheRouterAsync(router);
 
-        _manual.Run("guides/services.md", "Switch with Helm");
+        _manual.Run("guides/services.md", "Remove kube-proxy");
         _manual.Run("guides/services.md", "Delete kube-proxy");
         Assert.All(lab.Nodes, node => Assert.DoesNotContain("kube-proxy", node.Namespace.Run("nft", "list", "tables"), StringComparison.Ordinal));
         await MustCarryEverythingAsync();
@@ -69,6 +69,12 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
         Assert.True(traffic.IsMarkerSeen);
         await encrypted.MustHaveLostNothingAsync();
         encrypted.MustHaveLeakedNothing();
+
+        MustRecoverFromARecreatedRunDirectory((LabNode)lab.Nodes[0], lab.Kubelets[0]);
+        await MustCarryEverythingAsync();
+        _manual.Run("guides/services.md", "Roll back to kube-proxy");
+        Assert.All(lab.Nodes, node => Assert.Contains("kube-proxy", node.Namespace.Run("nft", "list", "tables"), StringComparison.Ordinal));
+        await MustCarryEverythingAsync();
         MustVerifyInsideOfPods();
     });
 
@@ -105,6 +111,19 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
     {
         router.AwaitPaths($"{LoadBalancerIp}/32", lab.Nodes.Select(node => node.Name), s_timeout);
         await AwaitAnswerAsync("the LoadBalancer IP", () => LabTraffic.AskAsync(lab.Underlay.Namespace, LoadBalancerIp, 80, UserClusterLab.RouterAddress));
+    }
+
+    /// <summary>As when systemd stops and starts Open vSwitch. On the lab's hosts the directory is a mount.</summary>
+    private void MustRecoverFromARecreatedRunDirectory(LabNode node, LabKubelet host)
+    {
+        node.Ovs.KillVswitchd();
+        node.Ovs.KillDatabase();
+        host.Shell($"rm -r {node.Ovs.RunFolder}; mkdir {node.Ovs.RunFolder}; umount -l /run/openvswitch; mount --bind {node.Ovs.RunFolder} /run/openvswitch");
+        _manual.Shell($"kubectl wait node/{node.Name} --for=condition=NetworkUnavailable --timeout=3m");
+
+        node.Ovs.StartDatabase();
+        node.Ovs.StartVswitchd();
+        _manual.Shell($"kubectl wait node/{node.Name} --for=condition=NetworkUnavailable=False --timeout=3m");
     }
 
     /// <summary>containerd names the pods' namespaces by a path that the agent's container lacks.</summary>
