@@ -18,6 +18,7 @@ internal sealed class FrrSessions(TimeProvider time)
         var output = await bgpd.ShowAsync("show bgp neighbors json", cancellationToken);
         var all = neighbors.IsEmpty ? [] : Parse(output, FrrJson.Default.DictionaryStringFrrNeighbor);
         var (sessions, learned) = (ImmutableArray.CreateBuilder<BgpSession>(), new Dictionary<string, (int Count, long At, ImmutableArray<Cidr> Prefixes)>());
+        var unresolved = all.Values.Any(found => found.BgpState != BgpSession.Established) ? await ReadUnresolvedAsync(bgpd, cancellationToken) : [];
         foreach (var neighbor in neighbors)
         {
             var found = all.GetValueOrDefault(neighbor.Key) ?? new FrrNeighbor(LastResetDueTo: "FRR has refused its settings");
@@ -28,7 +29,7 @@ internal sealed class FrrSessions(TimeProvider time)
             learned[neighbor.Key] = routes;
             // The states between Idle and Established alternate every few seconds while a router does not answer.
             sessions.Add(new BgpSession(neighbor.Name, neighbor.Key, neighbor.PeerAsn, neighbor.LocalAsn, isUp ? BgpSession.Established : "Down",
-                isUp ? null : ReasonOf(found), found.PeerBfdInfo?.Status?.ToLowerInvariant(), count, routes.Prefixes,
+                isUp ? null : ReasonOf(found, !unresolved.Contains(neighbor.Key)), found.PeerBfdInfo?.Status?.ToLowerInvariant(), count, routes.Prefixes,
                 isUp && found.BgpTimerUpMsec is { } up ? time.GetUtcNow().AddMilliseconds(-up) : time.GetUtcNow()));
         }
         _learned = learned;
@@ -36,16 +37,28 @@ internal sealed class FrrSessions(TimeProvider time)
     }
 
     /// <summary>FRR words the same reason differently from version to version.</summary>
-    private static string ReasonOf(FrrNeighbor neighbor) => neighbor switch
+    private static string ReasonOf(FrrNeighbor neighbor, bool hasRoute) => neighbor switch
     {
         { LastResetDueTo: { } cause, LastNotificationReason: { } notification } when cause.Contains("Notification", StringComparison.OrdinalIgnoreCase) =>
             $"{cause}: {notification}",
         { LastResetDueTo: "Waiting for Peer IPv6 LLA" or "Waiting for peer address" } => "the router sends no router advertisements on this interface",
-        { LastResetDueTo: "Waiting for NHT" or "No path to specified Neighbor" } => "this node has no route to the router: check its address, and multihop",
-        { LastResetDueTo: null or "" or "never" or "Waiting for peer OPEN" or "No AFI/SAFI activated for peer" or "Admin. shutdown" } =>
-            "the router does not answer: check its address, port and password, and the route to it",
+        {
+            LastResetDueTo: null or "" or "never" or "Waiting for peer OPEN" or "No AFI/SAFI activated for peer" or "Admin. shutdown"
+                or "Waiting for NHT" or "No path to specified Neighbor",
+        } => hasRoute ? "the router does not answer: check its address, port and password, and the route to it"
+            : "this node has no route to the router: check its address, and multihop",
         _ => neighbor.LastResetDueTo,
     };
+
+    /// <summary>The neighbors without a route. The last reset can't tell: an attempt may fail before zebra answers, and its reason stays.</summary>
+    /// <remarks>FRR 8.4 has no JSON for this. A line reads <c>192.0.2.1 invalid, #paths 0, peer 192.0.2.1</c>.</remarks>
+    private static async Task<HashSet<string>> ReadUnresolvedAsync(VtyConnection bgpd, CancellationToken cancellationToken) =>
+    [
+        .. from line in (await bgpd.ShowAsync("show bgp nexthop", cancellationToken)).Split('\n', StringSplitOptions.TrimEntries)
+           let words = line.Split(' ')
+           where words is [_, "invalid,", .., "peer", _]
+           select words[^1],
+    ];
 
     private static async Task<ImmutableArray<Cidr>> ReadLearnedAsync(VtyConnection bgpd, BgpNeighbor neighbor, CancellationToken cancellationToken)
     {
