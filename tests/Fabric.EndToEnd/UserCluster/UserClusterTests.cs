@@ -59,6 +59,8 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
         await MustServeTheRouterAsync(router);
 
         _manual.Run("guides/services.md", "Remove kube-proxy");
+        // Only now, so that the installation has had to detect the pod CIDRs from kube-proxy's ConfigMap.
+        LabKubeadm.UploadConfiguration(lab.Cluster, LabKubernetes.DualStackPodCidrs);
         _manual.Run("guides/services.md", "Delete kube-proxy");
         Assert.All(lab.Nodes, node => Assert.DoesNotContain("kube-proxy", node.Namespace.Run("nft", "list", "tables"), StringComparison.Ordinal));
         await MustCarryEverythingAsync();
