@@ -69,7 +69,7 @@ public sealed class ScratchSwitchTests(OvsBridge ovs) : IDisposable
     public async Task A_kept_switch_runs_until_it_is_stopped()
     {
         Skip.If(ovs.Missing is not null, ovs.Missing);
-        var folder = Path.Combine(Path.GetTempPath(), $"fab-t-kept-{Environment.ProcessId}");
+        var folder = Path.Combine(Path.GetTempPath(), $"fab-t-kept-{Path.GetRandomFileName()}");
         int[] pids;
         await using (var scratch = await ScratchSwitch.StartAsync(folder, TimeProvider.System, _deadline.Token))
         {
