@@ -30,7 +30,8 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             return [];
         var reported = await WaitAsync(nodes, cancellationToken);
         var errors = new ConcurrentDictionary<string, string>();
-        await Parallel.ForEachAsync(nodes, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken }, async (node, token) =>
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(nodes, parallel, async (node, token) =>
         {
             // The exit code also says whether the node is ready.
             var (_, output, error) = await kubectl.TryAsync(node.InAgent("fabric", "status", "--output", "json"), token);

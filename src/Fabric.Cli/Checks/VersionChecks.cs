@@ -13,7 +13,8 @@ internal static partial class VersionChecks
 
     private static readonly TimeSpan s_helmTimeout = TimeSpan.FromSeconds(20);
 
-    public static async Task<List<CheckResult>> RunAsync(KubectlReader api, ImmutableArray<ClusterNode> nodes, bool usesHelm, CancellationToken cancellationToken)
+    public static async Task<List<CheckResult>> RunAsync(
+        KubectlReader api, ImmutableArray<ClusterNode> nodes, bool usesHelm, CancellationToken cancellationToken)
     {
         var helm = usesHelm ? ReadHelmAsync(cancellationToken) : Task.FromResult<string?>(null);
         return
