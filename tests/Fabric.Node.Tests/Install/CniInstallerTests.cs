@@ -128,7 +128,7 @@ public sealed class CniInstallerTests : IDisposable
         Directory.Delete(At("bin"), recursive: true);
         var said = new List<string>();
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
-        Assert.Contains("with the same mounts", said.Single(), StringComparison.Ordinal);
+        Assert.Equal(2, said.Count(line => line.Contains("with the same mounts", StringComparison.Ordinal)));
         Assert.NotEmpty(new InstalledFiles(At("state")).Read());
     }
 
