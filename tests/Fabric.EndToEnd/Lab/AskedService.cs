@@ -68,7 +68,7 @@ internal sealed record AskedService(bool IsInternalLocal, bool IsExternalLocal, 
             return pod;
         if (end.IsPod)
             return !isOutside ? Gateway(asked, 2) : isHere ? nodeOfClient ?? client.Address! : Gateway(asked, 1);
-        var keepsAddresses = IsExternalLocal && !Serving(asked).Exists(e => e.IsPod)
+        var keepsAddresses = isOutside && IsExternalLocal && !Serving(asked).Exists(e => e.IsPod)
             && (by == AskedAddress.Other || (by == AskedAddress.Balancer && !HasRanges));
         return keepsAddresses ? nodeOfClient ?? client.Address! : Host;
     }
