@@ -1768,7 +1768,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: The network status of a node, named like the node. Its agent
-          writes it on changes, at most every 30 s. While the agent is down, the condition
+          writes it on changes, up to 30 s late. While the agent is down, the condition
           Ready reports that, and all other fields keep their last values.
         properties:
           status:

@@ -182,7 +182,7 @@ internal sealed class KubernetesDemo(Report report)
     /// <summary>The overview as kubectl shows it; without kubectl, the numbers that it would show.</summary>
     private async Task ShowAsync(LabApi api, int nodes, CancellationToken cancellationToken)
     {
-        await report.DoAsync("waiting for the nodes' own word of it, which each writes at most every 30 s", () => Wait.UntilAsync(
+        await report.DoAsync("waiting for each node to update its NodeNetwork", () => Wait.UntilAsync(
             () => api.Admin.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken)
                 .GetAwaiter().GetResult().Items.Count(n => n.Status is { Peers: var peers } && peers.Up == nodes - 1) == nodes,
             "the NodeNetworks say so", Long, cancellationToken));

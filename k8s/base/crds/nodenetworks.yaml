@@ -39,7 +39,7 @@ spec:
         openAPIV3Schema:
           type: object
           description: >-
-            The network status of a node, named like the node. Its agent writes it on changes, at most every 30 s.
+            The network status of a node, named like the node. Its agent writes it on changes, up to 30 s late.
             While the agent is down, the condition Ready reports that, and all other fields keep their last values.
           properties:
             status:
