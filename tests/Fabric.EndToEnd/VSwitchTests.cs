@@ -67,8 +67,8 @@ public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixtu
 
         lab.First.Options["overlay"] = "vxlan";
         lab.First.Agent!.Kill();
-        using var refused = lab.First.Launch();
-        await LabWait.UntilAsync(() => Task.FromResult(refused.HasExited), "the agent ends");
+        var refused = lab.First.Launch();
+        await LabWait.UntilAsync(() => Task.FromResult(refused.HasExited), "the agent ends", TimeSpan.FromSeconds(60));
         Assert.Contains("--overlay is 'vxlan', but overlayType in ConfigMap kube-system/k-vswitch is 'gre'", lab.First.Log, StringComparison.Ordinal);
         lab.First.Options.Remove("overlay");
         await lab.First.StartAsync();

@@ -45,7 +45,7 @@ public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
         using (var before = new FlannelMachine(moving.Lab, [lab.First.Lab, staying.Lab]))
         {
             await MustReachAsync(pod, before);
-            using var refused = moving.Launch();
+            var refused = moving.Launch();
             await LabWait.UntilAsync(() => Task.FromResult(refused.HasExited), "the agent ends", Long);
             Assert.Contains("ip link delete flannel.1; ip link delete flannel-v6.1; ip link delete cni0", moving.Log, StringComparison.Ordinal);
         }
