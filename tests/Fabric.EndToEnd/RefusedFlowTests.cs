@@ -75,6 +75,26 @@ public sealed class RefusedFlowTests(RefusedFlowLab lab) : IClassFixture<Refused
         using var other = await lab.First.AddPodAsync();
     });
 
+    [SkippableFact]
+    public Task A_running_pod_that_can_not_be_isolated_is_cut_off() => WithFullTableAsync(130, async makeRoom =>
+    {
+        using Pod client = await lab.First.AddPodAsync(), stranger = await lab.First.AddPodAsync(), ledger = await NewPodAsync("ledger");
+        await ledger.AddAsync();
+        stranger.MustPing(ledger.Address);
+
+        Isolate("ledger", $"{{from: [{{ipBlock: {{cidr: {client.Address}/32}}}}]}}");
+
+        await ReportedAsync("Pod", "ledger");
+        Assert.False(stranger.Pings(ledger.Address));
+        stranger.MustPing(client.Address);
+        await lab.First.CrashAndRestartAsync();
+        Assert.False(stranger.Pings(ledger.Address));
+
+        await makeRoom();
+        LabWait.Until(() => client.Pings(ledger.Address), "the policy is enforced");
+        Assert.False(stranger.Pings(ledger.Address));
+    });
+
     private async Task<Pod> NewPodAsync(string name)
     {
         lab.Server.Apply($$$"""

@@ -38,6 +38,9 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
 
     public IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => _plan?.FlowsOf(attachment) ?? [];
 
+    public IEnumerable<AttachmentId> UnprotectedBy(RefusedPart part) =>
+        IsFilter(part.Owner) ? part.Flows.SelectMany(flow => _plan!.UnprotectedWithout(part.Owner, flow.Flow.Key)) : [];
+
     // A flow that isolates a pod belongs to no single rule.
     public IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state) => !IsFilter(part.Owner) ? [] : part.Flows.SelectMany(flow =>
         _plan!.RulesOf(part.Owner, flow.Flow.Key).Select(state.Policies.Rules.GetValueOrDefault).OfType<PolicyRule>().ToArray() is { Length: > 0 } rules

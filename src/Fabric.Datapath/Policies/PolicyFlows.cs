@@ -163,6 +163,10 @@ internal static class PolicyFlows
             yield return ToNode(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
     }
 
+    /// <summary>Whether a part that belongs to no rule is an exception from the rules, or leads to further allow rules.</summary>
+    internal static bool OnlyAllows(PolicyPart part) =>
+        part.Owner == PolicyOwner.Rounds || part.Key.Priority is FlowPriority.Policy.OwnNode or FlowPriority.Policy.Service;
+
     /// <summary>Drops a packet. To have that logged, the agent gets a copy; <see cref="DropMeter"/> says how many.</summary>
     internal static ActionList DropAnd(bool logs) => logs ? Copy : ActionList.Drop;
 

@@ -62,7 +62,18 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
 
     public IEnumerable<FlowKey> FlowsOf(AttachmentId attachment) => _pods.GetValueOrDefault(attachment)?.Parts.Select(part => part.Key) ?? [];
 
-    public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _flows.RulesOf(owner, flow);
+    public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _flows.PartsOf(owner, flow).Select(part => part.Rule).Where(rule => rule != 0);
+
+    /// <summary>The pods for which a missing flow could let a packet pass that the policies drop. A missing allow rule only blocks more.</summary>
+    public IEnumerable<AttachmentId> UnprotectedWithout(PersistenceId owner, FlowKey flow) =>
+        _flows.PartsOf(owner, flow).Where(MayRestrict).SelectMany(part =>
+            _pods.Where(pod => pod.Value.Parts.Contains(part)).ToList() is [_, ..] subjects ? subjects
+            : _pods.Where(pod => !_rules.ContainsKey(part.Rule) || pod.Value.Policies.Rules.Any(applied => applied.Rule == part.Rule)))
+        .Select(pod => pod.Key);
+
+    /// <summary>A rule that passes restricts too: it keeps later allow rules of its tier from applying.</summary>
+    private bool MayRestrict(PolicyPart part) => _rules.TryGetValue(part.Rule, out var known)
+        ? known.Rule.Action != PolicyAction.Accept : !PolicyFlows.OnlyAllows(part);
 
     /// <summary>All policies' flows follow from one stream, of which the node's journal has copies.</summary>
     private static ulong? CookieOf(NodeState state)

@@ -42,8 +42,7 @@ internal sealed class SharedFlows(DropCopies copies)
         }
     }
 
-    /// <summary>The rules that have a part in a flow.</summary>
-    public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Rules ?? [];
+    public IEnumerable<PolicyPart> PartsOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Parts ?? [];
 
     /// <summary>The flows of each owner that has changed since the last call; none: the owner is gone.</summary>
     public IEnumerable<(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows)> TakeChanges(ulong cookie)
@@ -64,7 +63,7 @@ internal sealed class SharedFlows(DropCopies copies)
 
         public bool IsEmpty => _parts.Count == 0;
 
-        public IEnumerable<uint> Rules => _parts.Select(p => p.Part.Rule).Where(rule => rule != 0);
+        public IEnumerable<PolicyPart> Parts => _parts.Select(p => p.Part);
 
         /// <returns>Whether the part is new.</returns>
         public bool Add(PolicyPart part)

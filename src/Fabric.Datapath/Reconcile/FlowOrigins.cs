@@ -18,13 +18,16 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
     private readonly Dictionary<PersistenceId, EventCause> _byOwner = [];
 
     /// <summary>The same for the owners of features' flows that have changed recently.</summary>
-    private readonly Dictionary<PersistenceId, EventCause> _recent = [];
+    private readonly Dictionary<PersistenceId, (EventCause Cause, long Ordering)> _recent = [];
 
     /// <summary>The last event of a feature, by the kinds of its owners.</summary>
     private readonly Dictionary<string, EventCause> _byKind = new(StringComparer.Ordinal);
 
     /// <summary>The agent's last start, or a later loss of Open vSwitch: the reason to compare everything anew.</summary>
     public EventCause Interruption { get; private set; } = EventCause.None;
+
+    /// <summary>The bridge has all that the events up to this ordering ask for, so they cause no further change of a feature's flows.</summary>
+    public long ProgrammedThrough { get; set; }
 
     public void Apply(NodeState before, NodeState after, EventEnvelope envelope, IEvent e)
     {
@@ -53,7 +56,8 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
     {
         foreach (var owner in owners)
         {
-            if ((_recent.GetValueOrDefault(owner) ?? _byOwner.GetValueOrDefault(owner) ?? _byKind.GetValueOrDefault(owner.Kind)) is { } cause)
+            var recent = _recent.GetValueOrDefault(owner) is var (named, ordering) && ordering > ProgrammedThrough ? named : null;
+            if ((recent ?? _byOwner.GetValueOrDefault(owner) ?? _byKind.GetValueOrDefault(owner.Kind)) is { } cause)
                 return cause;
         }
         return owners.Count > 0 && owners.All(o => _rules.Any(r => r.StreamKind is null && r.OwnerKinds.Contains(o.Kind))) ? EventCause.None : Interruption;
@@ -78,7 +82,7 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
         if (_recent.Count + owners.Length >= MaxRecent)
             _recent.Clear();
         foreach (var owner in owners.Length < MaxRecent ? owners : [])
-            _recent[owner] = cause;
+            _recent[owner] = (cause, after.Ordering);
     }
 
     private void ApplyPort(NodeState before, NodeState after, EventEnvelope envelope)

@@ -36,6 +36,12 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 
     internal IEnumerable<IRefusalSource> RefusalSources => Sources.OfType<IRefusalSource>();
 
+    /// <summary>The owners that must have no flows while these are refused. A full table can't refuse a deletion, so this always cuts a pod off.</summary>
+    internal IEnumerable<PersistenceId> BlockedBy(IEnumerable<RefusedPart> parts) =>
+        parts.SelectMany(part => RefusalSources.SelectMany(source => source.UnprotectedBy(part))).Distinct().Select(Port.Id);
+
+    internal bool IsFilter(PersistenceId owner) => RefusalSources.Any(source => source.IsFilter(owner));
+
     /// <summary>The flows by the entity that is their cause; one whose input is unchanged since the last call gets the very same array.</summary>
     public Plan For(NodeState state)
     {

@@ -10,8 +10,8 @@ namespace Fabric.Datapath.Reconcile;
 internal sealed class FlowProgrammer(
     ISwitch ovs, NodeFold fold, FlowPlan planner, ProgrammedGroups groups, ReconcileLog log, TimeProvider time, IReconcileObserver observer)
 {
-    private readonly FlowSender _sender = new(ovs, planner.RefusalSources);
-    private readonly RefusedFlows _refused = new();
+    private readonly FlowSender _sender = new(ovs, planner);
+    private readonly RefusedFlows _refused = new(planner);
 
     public ProgrammedFlows Programmed { get; } = new();
 
@@ -32,7 +32,7 @@ internal sealed class FlowProgrammer(
         {
             NoteRefusals(plan, [], [], state);
             Programmed.Confirm(change);
-            groups.Confirm(state);
+            Confirm(state);
             return;
         }
         var sent = time.GetUtcNow();
@@ -44,7 +44,7 @@ internal sealed class FlowProgrammer(
         if (!refused.IsEmpty)
             change = Programmed.ChangeTo(onBridge);
         Programmed.Confirm(change);
-        groups.Confirm(state);
+        Confirm(state);
         if (!change.IsEmpty)
             log.RecordChange(bridge, change, sent, cause);
     }
@@ -82,6 +82,12 @@ internal sealed class FlowProgrammer(
             await ovs.ChangeFlowsAsync([], dump.Learned, GroupChange.None, cancellationToken);
         await PruneAsync(bridge, dump, missing, repairs, cancellationToken);
         log.RecordDrift(bridge, comparison, repairs ? sent : null);
+    }
+
+    private void Confirm(NodeState state)
+    {
+        groups.Confirm(state);
+        fold.Origins.ProgrammedThrough = state.Ordering;
     }
 
     private async Task<Dump> DumpAsync(NodeState state, CancellationToken cancellationToken)

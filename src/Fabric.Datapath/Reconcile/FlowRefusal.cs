@@ -17,7 +17,8 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
     /// <summary>One for each object that the parts belong to, with its first reason.</summary>
     internal static ImmutableArray<FlowRefusal> Of(ImmutableArray<RefusedPart> parts, NodeState state, FlowPlan plan) =>
     [
-        .. parts.SelectMany(part => ObjectsOf(part, state, plan).DefaultIfEmpty(new FlowRefusal(part.Owner.Kind, null, part.Owner.Key, part.Reason)))
+        .. parts.SelectMany(part => BlockedPods(part, state, plan).Concat(ObjectsOf(part, state, plan))
+                .DefaultIfEmpty(new FlowRefusal(part.Owner.Kind, null, part.Owner.Key, part.Reason)))
             .DistinctBy(r => (r.Kind, r.Namespace, r.Name)),
     ];
 
@@ -32,14 +33,19 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
             state.Ports.GetValueOrDefault(attachment)?.Request?.Virtual is { } network ? FlowPlan.OwnerOf(network.Network) : null,
         ];
         var filters = plan.RefusalSources.SelectMany(source => source.FiltersOf(attachment)).ToHashSet();
-        return parts.FirstOrDefault(part => owners.Contains(part.Owner) || part.Flows.Any(f => filters.Contains(f.Flow.Key))) is { } found
-            ? Of([found], state, plan)[0].ToString()
+        return parts.FirstOrDefault(part => owners.Contains(part.Owner) || part.Flows.Any(f => filters.Contains(f.Flow.Key))
+                || plan.BlockedBy([part]).Contains(Port.Id(attachment))) is { } found
+            ? ObjectsOf(found, state, plan).FirstOrDefault(new FlowRefusal(found.Owner.Kind, null, found.Owner.Key, found.Reason)).ToString()
             : null;
     }
 
     /// <summary>The refusal for the pod of a port; none if the port has no pod.</summary>
     internal static IEnumerable<FlowRefusal> OfPod(PortState? port, string reason) =>
         port?.Request?.Pod is { } pod ? [new FlowRefusal(Pod, pod.Namespace, pod.Name, reason)] : [];
+
+    private static IEnumerable<FlowRefusal> BlockedPods(RefusedPart part, NodeState state, FlowPlan plan) =>
+        plan.RefusalSources.SelectMany(source => source.UnprotectedBy(part)).SelectMany(attachment =>
+            OfPod(state.Ports.GetValueOrDefault(attachment), $"{part.Reason}; all traffic of the pod is blocked until it can be filtered"));
 
     private static IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state, FlowPlan plan) => part.Owner.Kind switch
     {

@@ -9,10 +9,10 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>
 /// Open vSwitch names only the first refused message. Halving finds k refused parts among n with O(k log n) bundles, and sends each part O(log n) times.
 /// </remarks>
-internal sealed class FlowSender(ISwitch ovs, IEnumerable<IRefusalSource> sources)
+internal sealed class FlowSender(ISwitch ovs, FlowPlan planner)
 {
     /// <param name="plan">Names the owners of the added flows.</param>
-    /// <returns>What is not on the bridge. All removals have taken effect.</returns>
+    /// <returns>What is not on the bridge, apart from the owners that it blocks. All removals have taken effect.</returns>
     /// <exception cref="SwitchException">The session failed, and it is not known what took effect.</exception>
     public async Task<ImmutableArray<RefusedPart>> SendAsync(
         ImmutableArray<Flow> removed, ImmutableArray<Flow> added, PlannedGroups groups, Plan plan, CancellationToken cancellationToken)
@@ -21,8 +21,18 @@ internal sealed class FlowSender(ISwitch ovs, IEnumerable<IRefusalSource> source
             return [];
         var rest = added.ToHashSet();
         var refused = ImmutableArray.CreateBuilder<RefusedPart>();
+        var parts = PartsOf(plan, rest, groups).ToLookup(part => planner.IsFilter(part.Owner));
         // Filters stay one bundle unless the refusal is theirs, and come first, so that no pod forwards before they hold.
-        foreach (var kind in PartsOf(plan, rest, groups).GroupBy(part => part.Owner.Kind).OrderBy(kind => !IsFilter(kind.First().Owner)).ToArray())
+        if (parts[true].Any())
+            await SendOrSplitAsync([.. parts[true]], refused, cancellationToken);
+        var blocked = planner.BlockedBy(refused).ToHashSet();
+        // The previous version of a refused filter may allow more, so it goes too.
+        if (refused.Count > 0)
+        {
+            var unsafeFlows = blocked.SelectMany(owner => plan.GetValueOrDefault(owner, [])).Concat(refused.SelectMany(part => part.Flows));
+            await ovs.ChangeFlowsAsync([.. unsafeFlows.Select(f => f.Flow)], [], GroupChange.None, cancellationToken);
+        }
+        foreach (var kind in parts[false].Where(part => !blocked.Contains(part.Owner)).GroupBy(part => part.Owner.Kind))
             await SendOrSplitAsync([.. kind], refused, cancellationToken);
         await ovs.ChangeFlowsAsync(removed, [.. added.Where(rest.Contains)], new GroupChange([], groups.Deleted), cancellationToken);
         return refused.ToImmutable();
@@ -36,7 +46,7 @@ internal sealed class FlowSender(ISwitch ovs, IEnumerable<IRefusalSource> source
         foreach (var owner in plan.Keys.Union(groupsOf.Select(g => g.Key)))
         {
             ImmutableArray<PlannedFlow> flows = [.. plan.GetValueOrDefault(owner, []).Where(flow => added.Remove(flow.Flow))];
-            if (IsFilter(owner))
+            if (planner.IsFilter(owner))
             {
                 foreach (var flow in flows)
                     yield return new BundlePart(owner, [flow], []);
@@ -47,8 +57,6 @@ internal sealed class FlowSender(ISwitch ovs, IEnumerable<IRefusalSource> source
             }
         }
     }
-
-    private bool IsFilter(PersistenceId owner) => sources.Any(source => source.IsFilter(owner));
 
     private async Task SendOrSplitAsync(BundlePart[] parts, ImmutableArray<RefusedPart>.Builder refused, CancellationToken cancellationToken)
     {

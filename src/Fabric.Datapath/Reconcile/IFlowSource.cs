@@ -59,4 +59,7 @@ public interface IRefusalSource
 
     /// <summary>The filters of an attachment, as of the last plan. Its ADD fails if one is refused.</summary>
     IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => [];
+
+    /// <summary>The attachments whose traffic would pass unfiltered without the flows, as of the last plan. They lose their own flows instead.</summary>
+    IEnumerable<AttachmentId> UnprotectedBy(RefusedPart part) => [];
 }

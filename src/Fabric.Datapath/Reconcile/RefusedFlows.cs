@@ -6,7 +6,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>
 /// Keeps what Open vSwitch has refused out of later bundles. An owner is tried again when its flows change, and after <see cref="RetryAll"/>.
 /// </summary>
-internal sealed class RefusedFlows
+internal sealed class RefusedFlows(FlowPlan planner)
 {
     private readonly SortedDictionary<PersistenceId, Entry> _byOwner = [];
 
@@ -25,12 +25,18 @@ internal sealed class RefusedFlows
     public ImmutableArray<PersistenceId> DueIn(Plan plan) =>
         [.. _byOwner.Where(o => o.Value.IsDue || plan.GetValueOrDefault(o.Key, []) != o.Value.Wanted).Select(o => o.Key)];
 
-    /// <summary>The plan without the refused flows of owners that are not due.</summary>
-    public Plan Without(Plan plan) => _byOwner.Count == 0 ? plan
-        : plan.SetItems(_byOwner.Keys.Except(DueIn(plan)).Select(owner => KeyValuePair.Create(owner, _byOwner[owner].OnBridge)));
+    /// <summary>The plan without the refused flows of owners that are not due, and without the owners that these block.</summary>
+    public Plan Without(Plan plan)
+    {
+        if (_byOwner.Count == 0)
+            return plan;
+        var waiting = _byOwner.ExceptBy(DueIn(plan), owner => owner.Key).ToList();
+        return plan.SetItems(waiting.Select(owner => KeyValuePair.Create(owner.Key, owner.Value.OnBridge)))
+            .RemoveRange(planner.BlockedBy(waiting.SelectMany(owner => owner.Value.Parts)));
+    }
 
     /// <summary>Takes the outcome of sending <see cref="Without"/> of a plan.</summary>
-    /// <param name="before">Flows that were to go. One that a refused flow should have replaced is still on the bridge.</param>
+    /// <param name="before">Flows that were to go. One that a refused flow should have replaced is still on the bridge, unless it is a filter.</param>
     /// <returns>What is on the bridge now.</returns>
     public Plan Record(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before)
     {
@@ -44,9 +50,10 @@ internal sealed class RefusedFlows
         {
             var missing = parts.SelectMany(part => part.Flows).ToArray();
             var wanted = plan.GetValueOrDefault(parts.Key, []);
+            var kept = planner.IsFilter(parts.Key) ? [] : missing.SelectMany(f => old[f.Flow.Key].Take(1));
             // An owner that was not due has sent only groups.
             var onBridge = _byOwner.TryGetValue(parts.Key, out var known) ? known.OnBridge
-                : [.. wanted.ExceptBy(missing.Select(f => f.Text.Id), f => f.Text.Id), .. missing.SelectMany(f => old[f.Flow.Key].Take(1))];
+                : [.. wanted.ExceptBy(missing.Select(f => f.Text.Id), f => f.Text.Id), .. kept];
             _byOwner[parts.Key] = new Entry(wanted, onBridge, [.. parts]);
         }
         Parts = [.. _byOwner.Values.SelectMany(entry => entry.Parts)];

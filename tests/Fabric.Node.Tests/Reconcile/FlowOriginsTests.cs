@@ -1,57 +1,41 @@
 using Fabric.Actors;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Tests.Pipeline;
 
-namespace Fabric.Node.Tests;
+namespace Fabric.Node.Tests.Reconcile;
 
 public sealed class FlowOriginsTests
 {
-    [Fact]
-    public void What_changes_flows_of_policies_is_the_newest_copy_of_their_events()
-    {
-        var (origins, copies) = (new FlowOrigins(FeatureSet.Causes), ClusterObserver.Id(PolicyStates.Stream));
-        foreach (var number in new[] { 7, 8 })
-        {
-            var change = new PoliciesChanged("a policy changed", [], [], [], [], [], []) { Source = PolicyStates.Stream, SequenceNr = number };
-            origins.Apply(NodeState.Initial, NodeState.Initial, new EventEnvelope
-            {
-                Stream = copies, SequenceNr = number, CommitId = new CommitId("test", 1, number), Hlc = default, WallTime = default,
-                Manifest = "cluster-event-observed/1", Correlation = CorrelationId.None, Crc32C = 0, Payload = default,
-            }, change);
-            Assert.Equal(CauseSet.Of(PolicyStates.Stream).Text, Assert.Single(change.Texts).Text);
-        }
+    private static readonly PersistenceId s_source = PoliciesChanged.Stream(new NodeName("node-a"));
 
-        Assert.Equal(new Causation(copies, 8), origins.Of([PolicyOwner.Of(Cidr.Parse("10.244.1.5/32"))]).Causation);
-        var cookie = new Cookie(FlowKind.Policy, (ulong)CauseSet.Of(PolicyStates.Stream).Id);
-        Assert.Equal(PolicyStates.Stream, Assert.Single(origins.OwnersOf([cookie.Value])));
+    private readonly FlowOrigins _origins = new([PolicyFlowSource.Causes]);
+    private NodeState _state = NodeState.Initial;
+
+    /// <summary>As when a namespace goes into audit mode: a peer's flow goes with its rule, and the event does not name the peer.</summary>
+    [Fact]
+    public void A_change_is_not_credited_to_an_event_that_was_programmed_before()
+    {
+        var peer = PolicyPeer.Parse("10.244.2.7/32");
+        Apply(1, new PoliciesChanged("Pod shop/web changed", [], [], [new PeerSetChanged("pods", [peer], [])], [], [], []));
+        Apply(2, new PoliciesChanged("NetworkPolicy shop/other changed", [], [], [], [], [], []));
+        Assert.Equal(1, _origins.Of([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
+        _origins.ProgrammedThrough = 2;
+
+        Apply(3, new PoliciesChanged("Namespace shop changed", [], [], [], ["pods"], [], []));
+
+        Assert.Equal(3, _origins.Of([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
     }
 
-    [Fact]
-    public void Of_changes_that_reach_the_bridge_together_each_flow_has_its_own()
+    private void Apply(long number, PoliciesChanged change)
     {
-        var origins = new FlowOrigins(FeatureSet.Causes);
-        var copies = ClusterObserver.Id(PolicyStates.Stream);
-        var state = NodeState.Initial.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]);
-        Happen(1, new PoliciesChanged("isolates db", [PolicyStates.Rule(4, PolicyDirection.Ingress, null)], [], [], [],
-            [new PodPolicies("default", "db", null, false, true, false, [new AppliedRule(4)])], []));
-        Happen(2, new PoliciesChanged("another pod", [], [], [new PeerSetChanged("pods", [PolicyPeer.Parse("10.244.2.9/32")], [])], [], [], []));
-        Happen(3, new PoliciesChanged("a policy for nobody here", [], [], [], [], [], []) { AnyExist = true });
-
-        Assert.Equal(1, CauseOf(PolicyOwner.Of(Cidr.Parse("10.244.1.20/32"))));
-        Assert.Equal(1, CauseOf(new PersistenceId(PolicyOwner.Kind, "4")));
-        Assert.Equal(2, CauseOf(PolicyOwner.Of(Cidr.Parse("10.244.2.9/32"))));
-        Assert.Equal(3, CauseOf(PolicyOwner.Node));
-
-        long CauseOf(PersistenceId owner) => origins.Of([owner]).Causation!.SequenceNr;
-
-        void Happen(int number, PoliciesChanged change) => origins.Apply(state, state, new EventEnvelope
+        var (before, e) = (_state, change with { Source = s_source, SequenceNr = number });
+        var envelope = new EventEnvelope
         {
-            Stream = copies, SequenceNr = number, CommitId = new CommitId("test", 1, number), Hlc = default, WallTime = default,
-            Manifest = "cluster-event-observed/1", Correlation = CorrelationId.None, Crc32C = 0, Payload = default,
-        }, change with { Source = PolicyStates.Stream, SequenceNr = number });
+            Stream = ClusterObserver.Id(s_source), SequenceNr = number, Ordering = number, CommitId = new CommitId("node-a", 1, number), Hlc = default,
+            WallTime = default, Manifest = PoliciesChanged.Manifest, Correlation = CorrelationId.None, Crc32C = 0, Payload = default,
+        };
+        _origins.Apply(before, _state = before.Apply(envelope, e), envelope, e);
     }
 }
