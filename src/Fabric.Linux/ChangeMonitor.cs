@@ -4,15 +4,17 @@ using Fabric.Linux.Route;
 
 namespace Fabric.Linux;
 
-/// <summary>Reports at once that something in a namespace's network has changed: links, rate limits, addresses, routes, settings or nft rules.</summary>
+/// <summary>
+/// Reports at once that something in a namespace's network has changed: links, rate limits, addresses, routes, routing rules, settings or nft rules.
+/// </summary>
 /// <remarks>
 /// It does not say what has changed: its users compare everything anyway, so a lost message does no harm. Of nft tables, chains and rules it reports
 /// only the deletion, and of an address not that its lifetime was renewed. One reader at a time.
 /// </remarks>
 public sealed class ChangeMonitor : IDisposable
 {
-    // RTNLGRP_LINK, TC, IPV4_IFADDR, IPV4_ROUTE, IPV6_IFADDR, IPV6_ROUTE, IPV4_NETCONF, IPV6_NETCONF (linux/rtnetlink.h).
-    private static readonly uint[] s_routeGroups = [1, 4, 5, 7, 9, 11, 17, 25];
+    // RTNLGRP_LINK, TC, IPV4_IFADDR, IPV4_ROUTE, IPV4_RULE, IPV6_IFADDR, IPV6_ROUTE, IPV6_RULE, IPV4_NETCONF, IPV6_NETCONF (linux/rtnetlink.h).
+    private static readonly uint[] s_routeGroups = [1, 4, 5, 7, 8, 9, 11, 19, 24, 25];
 
     private const uint NftablesGroup = 7; // NFNLGRP_NFTABLES (linux/netfilter/nfnetlink.h)
 

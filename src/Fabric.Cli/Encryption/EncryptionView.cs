@@ -44,6 +44,7 @@ internal static class EncryptionView
             .. report.Spans.Where(span => span.Protection != PairProtection.Refused).OrderBy(span => span.Protection == PairProtection.Encrypted)
                 .Select(span => Row(span, Words.Duration(span.To - span.From), Names.Of(span.Protection), span.Reason)),
         ]);
+        output.Write($"\n{report.Scope}\n");
 
         string?[] Row(PairSpan span, params string?[] rest) =>
             [span.Node.Value, span.Peer.Value, Words.Time(span.From, now), Words.Time(span.To, now), .. rest];

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
+using Fabric.Messages;
 
 namespace Fabric.Datapath.Encryption;
 
@@ -8,15 +10,20 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
     public const string Name = "inet fabric-encryption";
 
     private OwnedTable? _table;
+    private string? _rules;
     private bool _isDeleted;
 
     private OwnedTable Table => _table ??= new OwnedTable(Name);
 
+    /// <summary>The addresses that <see cref="Write"/> was last given; null before that.</summary>
+    public ImmutableHashSet<IpAddress>? Guarded { get; private set; }
+
+    /// <param name="guarded">The addresses to which no tunnel packet may leave past WireGuard.</param>
     /// <returns>False if the table was like this already.</returns>
-    public bool Write(WireGuardSetup setup)
+    public bool Write(WireGuardSetup setup, ImmutableHashSet<IpAddress> guarded)
     {
         _isDeleted = false;
-        return Table.Write($$"""
+        var rules = $$"""
             table {{Name}}
             delete table {{Name}}
             table {{Name}} {
@@ -24,7 +31,13 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
             {{FirewallCounters.Render(settings)}}
             }
 
-            """);
+            """;
+        // Changing only the elements keeps the counters.
+        var change = rules == _rules && Guarded is { } before
+            ? PlaintextFilter.RenderElements("delete", before.Except(guarded)) + PlaintextFilter.RenderElements("add", guarded.Except(before)) : null;
+        var hasChanged = Table.Write(rules + PlaintextFilter.RenderElements("add", guarded), change);
+        (_rules, Guarded) = (rules, guarded);
+        return hasChanged;
     }
 
     /// <returns>False if there was no table.</returns>
@@ -34,7 +47,7 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
             return false;
         var existed = Table.Delete();
         Dispose();
-        (_table, _isDeleted) = (null, true);
+        (_table, _isDeleted, Guarded) = (null, true, null);
         return existed;
     }
 

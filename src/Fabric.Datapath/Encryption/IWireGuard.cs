@@ -65,14 +65,21 @@ public sealed record PeerSession(
 }
 
 /// <param name="Keys">The keys whose devices are all up.</param>
-/// <param name="RoutedVteps">The addresses whose tunnel packets go into WireGuard.</param>
-/// <param name="IsStrict">Whether all rules and routes of strict mode are in place.</param>
-public sealed record WireGuardStatus(
-    ImmutableHashSet<PublicKey> Keys, ImmutableDictionary<SessionKeys, SessionStatistics> Sessions, ImmutableHashSet<IpAddress> RoutedVteps, bool IsStrict)
+/// <param name="RoutedVteps">The addresses whose tunnel packets the kernel sends into WireGuard.</param>
+/// <param name="HasStrictRules">Whether the nftables rules of strict mode are in place.</param>
+/// <param name="HasStrictRoutes">Whether its routing rules and blackhole routes are.</param>
+public sealed record WireGuardStatus(ImmutableHashSet<PublicKey> Keys, ImmutableDictionary<SessionKeys, SessionStatistics> Sessions,
+    ImmutableHashSet<IpAddress> RoutedVteps, bool HasStrictRules, bool HasStrictRoutes)
 {
-    public static WireGuardStatus None { get; } = new([], ImmutableDictionary<SessionKeys, SessionStatistics>.Empty, [], IsStrict: false);
+    public static WireGuardStatus None { get; } =
+        new([], ImmutableDictionary<SessionKeys, SessionStatistics>.Empty, [], HasStrictRules: false, HasStrictRoutes: false);
 
-    /// <summary>The plaintext packets that strict mode has dropped since its rules were written.</summary>
+    public bool IsStrict => HasStrictRules && HasStrictRoutes;
+
+    /// <summary>The addresses whose tunnel packets are dropped if the routing sends them past WireGuard.</summary>
+    public ImmutableHashSet<IpAddress> GuardedVteps { get; init; } = [];
+
+    /// <summary>The plaintext packets that were dropped since the rules were written.</summary>
     public (long Received, long Sent) Refused { get; init; }
 
     public ImmutableArray<FirewallCount> Firewall { get; init; } = [];

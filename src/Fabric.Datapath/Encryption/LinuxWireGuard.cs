@@ -27,11 +27,11 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var (keys, sessions, links) = devices.Read();
         var (routed, dropsOthers) = new WireGuardRoutes(host, settings).Read(links);
-        var listing = dropsOthers || links.Count > 0 ? _table.Read() : "";
-        var refused = dropsOthers ? PlaintextFilter.Parse(listing) : null;
-        return new WireGuardStatus(keys, sessions, routed, refused is not null)
+        var listing = _table.Read();
+        return new WireGuardStatus(keys, sessions, routed, HasStrictRules: PlaintextFilter.IsStrict(listing), HasStrictRoutes: dropsOthers)
         {
-            Refused = refused ?? default,
+            GuardedVteps = PlaintextFilter.ParseGuarded(listing),
+            Refused = PlaintextFilter.ParseCounters(listing),
             Firewall = FirewallCounters.Parse(settings, listing),
         };
     }, cancellationToken);
@@ -47,8 +47,10 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var host = RouteNetlink.Open();
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var changes = new List<string>();
-        if (setup.IsEmpty ? _table.Delete() : _table.Write(setup))
-            changes.Add($"nft table {EncryptionTable.Name} {(setup.IsEmpty ? "removed" : "replaced")}");
+        // A peer is guarded only once it has its route, and no longer before it loses that.
+        ImmutableHashSet<IpAddress> encrypted = [.. setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)];
+        var kept = encrypted.Intersect(_table.Guarded ?? PlaintextFilter.ParseGuarded(_table.Read()));
+        var isTableChanged = setup.IsEmpty ? _table.Delete() : _table.Write(setup, kept);
         var (links, failure) = (new Dictionary<int, int>(), (ExceptionDispatchInfo?)null);
         var sessions = setup.Sessions.ToLookup(session => session.Device);
         foreach (var (key, device) in setup.Keys.SelectMany(key => WireGuardLayout.DevicesOf(key.Key.Generation), (key, device) => (key, device)))
@@ -63,6 +65,9 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
             }
         }
         new WireGuardRoutes(host, settings).Write(setup, links, changes);
+        var guarded = kept.Union(setup.Sessions.Where(session => session.Sends && links.ContainsKey(session.Device)).SelectMany(session => session.Vteps));
+        if (guarded.Count > kept.Count && _table.Write(setup, guarded) || isTableChanged)
+            changes.Add($"nft table {EncryptionTable.Name} {(setup.IsEmpty ? "removed" : "changed")}");
         devices.RemoveOthers(links.Keys, changes);
         failure?.Throw();
         return [.. changes];

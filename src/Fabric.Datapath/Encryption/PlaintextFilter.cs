@@ -7,29 +7,59 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Encryption;
 
 /// <summary>The nftables chains that keep pods' plaintext off the underlay.</summary>
-/// <remarks>In strict mode they also drop and count tunnel packets outside WireGuard, and pod packets outside a tunnel.</remarks>
+/// <remarks>
+/// They drop and count tunnel packets that would leave past WireGuard for an encrypted peer. In strict mode they do so with all tunnel packets outside
+/// WireGuard, and with pod packets outside a tunnel. The parsers do not compare with what this agent wrote, because the table may be the previous agent's.
+/// </remarks>
 internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {
-    private const int ChainsOfStrictMode = 5;
+    private const string Inside = $"\"{WireGuardLayout.DevicePrefix}*\"", Misrouted = "misrouted";
 
-    /// <summary>The dropped packets; null if the rules of strict mode are missing or disabled.</summary>
-    /// <remarks>It does not compare with what this agent wrote, because the table may be that of the agent before.</remarks>
+    private static readonly string[] s_chainsOfStrictMode = ["icmp-errors", "prerouting", "input", "output", "postrouting"];
+
+    /// <summary>Whether the chains of strict mode are in effect.</summary>
     /// <param name="listing">The table as nft prints it.</param>
-    public static (long Received, long Sent)? Parse(string listing)
+    public static bool IsStrict(string listing) => DroppingChains(listing).IsSupersetOf(s_chainsOfStrictMode);
+
+    /// <summary>The addresses to which no tunnel packet can leave past WireGuard.</summary>
+    public static ImmutableHashSet<IpAddress> ParseGuarded(string listing) => !DroppingChains(listing).Contains(Misrouted) ? [] :
+    [
+        .. from set in PeerSet().Matches(listing)
+           where listing.Contains($"daddr @{set.Groups["name"].Value} ", StringComparison.Ordinal)
+           from element in set.Groups["elements"].Value.Split(',', StringSplitOptions.TrimEntries)
+           select IpAddress.Parse(element),
+    ];
+
+    /// <summary>The dropped packets.</summary>
+    public static (long Received, long Sent) ParseCounters(string listing)
     {
-        var chains = Chain().Matches(listing);
-        return chains.Count == ChainsOfStrictMode && chains.All(chain => chain.Groups["rules"].Success)
-            && !listing.Contains("dormant", StringComparison.Ordinal)
-            ? (Count("received"), Count("sent")) : null;
+        return (Count("received"), Count("sent"));
 
         long Count(string name) => Counter().Matches(listing).Where(counter => counter.Groups["name"].Value == name)
             .Sum(counter => long.Parse(counter.Groups["packets"].ValueSpan, CultureInfo.InvariantCulture));
     }
 
-    public string Render(WireGuardSetup setup) => $"""
-        {RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}
-        {(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}
+    /// <summary>The nft commands that add addresses to the guarded ones, or delete them.</summary>
+    public static string RenderElements(string verb, IEnumerable<IpAddress> vteps) => string.Concat(vteps.Order().GroupBy(vtep => vtep.IsV6)
+        .Select(family => $"{verb} element {EncryptionTable.Name} {SetOf(family.Key)} {{ {string.Join(", ", family)} }}\n"));
+
+    /// <remarks>The postrouting hook sees the device that a packet really leaves by: routing may be repeated after the output hook.</remarks>
+    public string Render(WireGuardSetup setup) => $$"""
+        counter received {}
+        counter sent {}
+        set {{SetOf(isV6: false)}} { typeof ip daddr; }
+        set {{SetOf(isV6: true)}} { typeof ip6 daddr; }
+        chain decrypted { type filter hook input priority 1001; iifname {{Inside}} {{settings.TunnelMatch}} meta mark set 0x{{DecryptedMark.Value:x}}; }
+        {{RenderChain(Misrouted, "postrouting", "1000", settings.Vteps.Select(own =>
+            $"{settings.TunnelMatch} oifname != {Inside} {(own.IsV6 ? "ip6" : "ip")} daddr @{SetOf(own.IsV6)} counter name sent"))}}
+        {{RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}}
+        {{(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}}
         """;
+
+    private static string SetOf(bool isV6) => isV6 ? "peers6" : "peers4";
+
+    private static HashSet<string> DroppingChains(string listing) =>
+        listing.Contains("dormant", StringComparison.Ordinal) ? [] : [.. DroppingChain().Matches(listing).Select(chain => chain.Groups["name"].Value)];
 
     private static string RenderChain(string name, string hook, string priority, IEnumerable<string> matches) =>
         $"chain {name} {{ type filter hook {hook} priority {priority}; {string.Concat(matches.Select(match => $"{match} drop; "))}}}";
@@ -49,23 +79,25 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
     private string RenderStrictMode(ImmutableArray<Cidr> clusterCidrs)
     {
         var tunnel = settings.TunnelMatch;
-        var (inside, local) = ($"\"{WireGuardLayout.DevicePrefix}*\"", $"{{ \"lo\", \"{GatewayShape.Device}\" }}");
+        var local = $"{{ \"lo\", \"{GatewayShape.Device}\" }}";
         (string Ip, string Pods)[] families =
             [.. clusterCidrs.GroupBy(cidr => cidr.IsV6).Select(same => (same.Key ? "ip6" : "ip", $"{{ {string.Join(", ", same)} }}"))];
-        return string.Join('\n', "counter received {}", "counter sent {}",
+        return string.Join('\n',
             Counting("prerouting", "raw", "received", families.Select(f => $"iifname != {local} {f.Ip} saddr {f.Pods} {f.Ip} daddr {f.Pods}")),
-            Counting("input", "raw", "received", [$"{tunnel} iifname != {inside}"]),
-            Counting("output", "filter", "sent", [$"{tunnel} oifname != {inside}"]),
+            Counting("input", "raw", "received", [$"{tunnel} iifname != {Inside}"]),
+            Counting("output", "filter", "sent", [$"{tunnel} oifname != {Inside}"]),
             Counting("postrouting", "filter", "sent", families.Select(f => $"oifname != {local} {f.Ip} daddr {f.Pods}")));
 
         static string Counting(string hook, string priority, string counter, IEnumerable<string> matches) =>
             RenderChain(hook, hook, priority, matches.Select(match => $"{match} counter name {counter}"));
     }
 
-    /// <summary>The group <c>rules</c> matches only if the chain has rules, and all of them drop.</summary>
-    [GeneratedRegex(@"^\tchain (?!" + FirewallCounters.ChainPrefix + @")\S+ \{\n.* hook .*\n(?<rules>(.* drop\n)+\t\})?",
-        RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
-    private static partial Regex Chain();
+    /// <summary>A base chain that has rules, all of which drop.</summary>
+    [GeneratedRegex(@"^\tchain (?<name>\S+) \{\n.* hook .*\n(.* drop\n)+\t\}", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    private static partial Regex DroppingChain();
+
+    [GeneratedRegex(@"\tset (?<name>peers[46]) \{[^{}]*elements = \{(?<elements>[^}]*)\}")]
+    private static partial Regex PeerSet();
 
     [GeneratedRegex(@"counter (?<name>\w+) \{\s+packets (?<packets>\d+)")]
     private static partial Regex Counter();

@@ -18,8 +18,9 @@ public static class WireGuardLayout
 
     public const int KeepaliveSeconds = 25;
 
-    /// <summary>WireGuard's Reject-After-Time. A session in use has a handshake at least this often.</summary>
-    public static readonly TimeSpan SessionLifetime = TimeSpan.FromSeconds(180);
+    /// <summary>A session with keepalives has a handshake at least this often.</summary>
+    /// <remarks>Its keys expire after 180 s, and only the next keepalive may renew them. The rest allows for late timers and repeated handshakes.</remarks>
+    public static readonly TimeSpan MaxHandshakeInterval = TimeSpan.FromSeconds(180 + KeepaliveSeconds + 35);
 
     private const int UdpAndWireGuardBytes = 40, PaddingBytes = 16;
 

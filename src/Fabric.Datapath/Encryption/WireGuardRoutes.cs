@@ -7,16 +7,16 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Encryption;
 
 /// <summary>The routing rule and table that lead this node's tunnel packets into WireGuard.</summary>
-/// <remarks>A peer without a route there is reached by the main table, in plaintext. In strict mode a blackhole route prevents that.</remarks>
+/// <remarks>
+/// A peer without a route there is reached by the main table, in plaintext. In strict mode a blackhole route prevents that. The rule stays in front of other
+/// programs' rules: one that is added without a priority, as by wg-quick, comes before all existing ones.
+/// </remarks>
 internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings settings)
 {
     private const uint Table = 0xFAB0_0004;
 
     /// <summary>Before the rules of direct routing.</summary>
-    private const uint Priority = 6_413;
-
-    private IEnumerable<OutputRule> Rules => settings.Vteps.Select(own =>
-        new OutputRule(own.NetFamily, Priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table));
+    private const uint MaxPriority = 6_413;
 
     /// <returns>A sentence for each change.</returns>
     public static IEnumerable<string> Remove(RouteNetlink host)
@@ -27,19 +27,27 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     }
 
     /// <param name="links">The indexes of the WireGuard devices.</param>
+    /// <returns>The addresses whose tunnel packets the kernel sends into WireGuard, and whether the blackhole routes are in place.</returns>
     public (ImmutableHashSet<IpAddress> Routed, bool DropsOthers) Read(HashSet<int> links)
     {
-        var families = host.ListOutputRules(Table).Intersect(Rules).Select(rule => rule.Family).ToList();
-        var routes = families.SelectMany(family => host.ListRoutes(family, Table)).ToList();
-        return ([.. routes.Where(route => links.Contains(route.LinkIndex)).Select(route => IpAddress.From(route.Destination.BaseAddress))],
-            routes.Count(route => route is { Kind: RouteKind.Blackhole, Destination.PrefixLength: 0 }) == settings.Vteps.Length);
+        var (rules, routed, blackholes) = (host.ListOutputRules(Table), ImmutableHashSet.CreateBuilder<IpAddress>(), 0);
+        foreach (var own in settings.Vteps)
+        {
+            if (rules.FirstOrDefault(rule => rule == RuleOf(own, rule.Priority)) is not { } first)
+                continue;
+            var routes = host.ListRoutes(own.NetFamily, Table);
+            blackholes += routes.Count(route => route is { Kind: RouteKind.Blackhole, Destination.PrefixLength: 0 });
+            IPAddress[] peers = [.. routes.Where(route => links.Contains(route.LinkIndex)).Select(route => route.Destination.BaseAddress)];
+            routed.UnionWith(Confirm(own, first, peers, links).Select(IpAddress.From));
+        }
+        return (routed.ToImmutable(), blackholes == settings.Vteps.Length);
     }
 
     /// <param name="links">The link index of each device that works.</param>
     public void Write(WireGuardSetup setup, Dictionary<int, int> links, List<string> changes)
     {
         var present = host.ListOutputRules(Table);
-        OutputRule[] rules = setup.IsEmpty ? [] : [.. Rules];
+        OutputRule[] rules = setup.IsEmpty ? [] : [.. settings.Vteps.Select(own => RuleOf(own, FirstPriority(own.NetFamily)))];
         var (changed, added) = (0, new List<Route>());
         foreach (var family in rules.Concat(present).Select(rule => rule.Family).Distinct())
             changed += Fill(family, settings.Vteps.Where(own => own.NetFamily == family).SelectMany(own => RoutesFrom(own, setup, links)), added);
@@ -53,6 +61,17 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
         if (changed + changedRules > 0)
             changes.Add($"{changed + changedRules} routes and rules for WireGuard changed");
     }
+
+    private OutputRule RuleOf(IpAddress own, uint priority) => new(own.NetFamily, priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table);
+
+    /// <summary>Never 0: the kernel would give all later rules that priority too, which reverses their order.</summary>
+    private uint FirstPriority(AddressFamily family) =>
+        Math.Clamp(host.ListOtherPriorities(family, Table).FirstOrDefault(priority => priority > 0, uint.MaxValue) - 1, 1, MaxPriority);
+
+    /// <summary>The peers for which the kernel uses the table's routes. It offers no lookup for GRE, so there the rule must be the first.</summary>
+    private IEnumerable<IPAddress> Confirm(IpAddress own, OutputRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
+        ? host.ListOtherPriorities(rule.Family, Table).Any(priority => priority <= rule.Priority) ? [] : peers
+        : peers.Zip(host.FindOutputLinks(own.ToNet(), peers, rule.DestinationPort)).Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
 
     private static IEnumerable<Route> RoutesFrom(IpAddress own, WireGuardSetup setup, Dictionary<int, int> links)
     {

@@ -21,6 +21,7 @@ public sealed record FeatureSet
         ServiceFlowSource.Causes,
         EgressPlan.Causes,
         RoutingPlan.Causes,
+        PlaintextFlows.Causes,
         PolicyFlowSource.Causes,
     ];
 
@@ -38,11 +39,14 @@ public sealed record FeatureSet
 
     public bool RecordsTraffic { get; init; }
 
+    public bool WantsStrictEncryption { get; init; }
+
     public FlowPlan NewFlowPlan() => new(
         [
             new ServiceFlowSource(NodePortCidrs),
             new EgressPlan(NotMasqueraded),
             new RoutingPlan(),
+            new PlaintextFlows(WantsStrictEncryption),
             new PolicyFlowSource(RecordsTraffic ? DropCopies.All : LogsDrops ? DropCopies.Logged : DropCopies.None),
         ]);
 

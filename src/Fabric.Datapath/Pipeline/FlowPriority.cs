@@ -9,6 +9,7 @@ internal static class FlowPriority
     internal static class Classifier
     {
         internal const ushort TaggedFrame = 300;
+        internal const ushort Plaintext = 200;
         internal const ushort Refragmented = 140;
         internal const ushort Direct = 130;
         internal const ushort UnknownDirect = 120;

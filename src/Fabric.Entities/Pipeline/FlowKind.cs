@@ -28,4 +28,7 @@ public enum FlowKind : byte
 
     /// <summary>Paths to peers without encapsulation.</summary>
     Routing = 7,
+
+    /// <summary>Strict encryption.</summary>
+    Encryption = 8,
 }

@@ -1,25 +1,44 @@
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
 using Fabric.Policy;
 
 namespace Fabric.History;
 
-/// <summary>Encryption in <c>trace</c>, <c>diff</c> and <c>mesh</c>.</summary>
-internal sealed class EncryptionHistory : ITraceStep, IDiffSource
+/// <summary>Encryption in <c>trace</c>, <c>why</c>, <c>diff</c> and <c>mesh</c>.</summary>
+internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
 {
+    public FlowKind Kind => FlowKind.Encryption;
+
     public static NodeEncryption? OfNode(EncryptionState state) => state.IsInUse ? new(state.Mode, [.. state.Keys.Select(key => key.PublicKey)]) : null;
 
     public static PeerEncryption? OfPeer(EncryptionState state, NodeName peer) =>
         state.IsInUse ? new(state.ProtectionOf(peer), state.UsedOrNewestSession(peer)?.PeerKey, Statistics: null) : null;
 
-    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end is not JourneyEnd.LeftFor { Peer: { } peer, IsDirect: false } left ? end
-        : left.Node.State.Encryption.ProtectionOf(peer) switch
+    public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [EncryptionEvent.Stream(node)];
+
+    public string? Describe(PersistenceId owner) => owner.Kind == EncryptionEvent.StreamKind ? "strict encryption" : null;
+
+    public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
+        Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
+
+    public Packet Arrive(Packet packet, PastNode node, PastNode? sender) =>
+        node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
+            ? packet.With(OxmField.PktMark, DecryptedMark.Value) : packet.With(OxmField.PktMark, 0);
+
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end switch
+    {
+        JourneyEnd.LeftFor { Peer: { } peer, IsDirect: false } left => left.Node.State.Encryption.ProtectionOf(peer) switch
         {
             PeerProtection.Encrypted => left with { IsEncrypted = true },
             PeerProtection.Dropped => new JourneyEnd.Refused(left.Node, $"strict encryption has no WireGuard session with {peer}"),
             _ => end,
-        };
+        },
+        JourneyEnd.Dropped { Verdict.Flow: { } flow } dropped when Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == Kind =>
+            dropped with { Reason = "strict encryption accepts other nodes' pod traffic only through WireGuard" },
+        _ => end,
+    };
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {

@@ -12,6 +12,10 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
     /// <summary>Whether there are pairs, and all of them refused plaintext all the time.</summary>
     public bool IsComplete => !Spans.IsEmpty && Spans.All(span => span.Protection == PairProtection.Refused);
 
+    /// <summary>What the report does not prove.</summary>
+    public string Scope { get; } = "This report covers traffic between pods on different nodes. It does not cover traffic with a node's own address, "
+        + "on provider networks or out of the cluster, nor a change to a host that was undone before its agent saw it.";
+
     public static EncryptionReport Of(IReadOnlyCollection<EncryptionEvidence> journals, DateTimeOffset from, DateTimeOffset to)
     {
         var byNode = journals.ToDictionary(evidence => evidence.Node);

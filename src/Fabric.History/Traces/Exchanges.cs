@@ -54,7 +54,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         var marks = new Dictionary<NodeName, uint>();
         var packet = Headers.Of(question, from, source, target);
         if (from.Vtep is { } vtep)
-            packet = Headers.FromTunnel(packet, from.Port, from.Node.Bridge!.Vni, vtep, OwnVtep(from.Node, vtep));
+            packet = Arrival(packet, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
         var state = question.IsEstablished ? CtStates.Est : CtStates.New;
         var journey = await WalkAsync(nodes, from.Node, from.Words, packet, state, marks, ends, cancellationToken);
         var arrived = attachment is null
@@ -84,7 +84,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         if (journey.End is JourneyEnd.LeftFor { IsDirect: true })
             packet = DirectHops.Arrival(packet, last.Node);
         else if (journey.End is JourneyEnd.LeftFor left)
-            packet = Headers.FromTunnel(packet, output.Port.Value, VniOf(output.Packet), left.Vtep, OwnVtep(last.Node, left.Vtep));
+            packet = Arrival(packet, VniOf(output.Packet), left.Vtep, last.Node, sender: null);
         packet = HistoryFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
         return await WalkAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
@@ -120,11 +120,13 @@ public sealed class Exchanges(IPacketTracer tracer)
             var sent = ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet;
             if (left.IsDirect && next.Bridge!.DirectMtuBytes is null)
                 return new Journey(hops.ToImmutable(), new JourneyEnd.Unknown(next, $"{at.Name} routes it directly, and this node accepts only tunnels"));
-            packet = left.IsDirect ? DirectHops.Arrival(sent, next)
-                : Headers.FromTunnel(sent, next.Bridge!.TunnelOfPort.Value, VniOf(sent), OwnVtep(at, left.Vtep), left.Vtep);
+            packet = left.IsDirect ? DirectHops.Arrival(sent, next) : Arrival(sent, VniOf(sent), OwnVtep(at, left.Vtep), next, at);
             (from, at) = ($"{PathOf(left)} from {at.Name}", next);
         }
     }
+
+    private static Packet Arrival(Packet packet, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) => HistoryFeatures.Of<ITraceStep>().Aggregate(
+        Headers.FromTunnel(packet, node.Bridge!.TunnelOfPort.Value, vni, vtep, OwnVtep(node, vtep)), (plain, step) => step.Arrive(plain, node, sender));
 
     /// <summary>The end of a connection's first packet at a tracker that has no place for it; null if there is one, or if no flow asks the tracker.</summary>
     private static (PacketTrace Trace, JourneyEnd End)? Untracked(PastNode node, PacketTrace trace)

@@ -10,6 +10,10 @@ internal interface ITraceStep
     /// <param name="packet">The packet as it left the bridge; as it arrived, if it was dropped.</param>
     JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends);
 
+    /// <summary>Adjusts a packet that arrives at a node by the tunnel.</summary>
+    /// <param name="sender">Null if its journal is not at hand.</param>
+    Packet Arrive(Packet packet, PastNode node, PastNode? sender) => packet;
+
     /// <summary>Adjusts the reply to the packet that left the last bridge as <paramref name="sent"/>.</summary>
     Packet Reply(JourneyEnd end, Packet sent, Packet reply) => reply;
 }

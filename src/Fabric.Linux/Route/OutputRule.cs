@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Fabric.Linux.Interop;
@@ -13,19 +14,47 @@ public sealed record OutputRule(AddressFamily Family, uint Priority, byte IpProt
 public static class OutputRules
 {
     private const ushort InputDevice = 3, Priority = 6, Table = 15, Origin = 21, IpProtocol = 22, DestinationPorts = 24;
-    private const byte ToTable = 1;
+    private const byte ToTable = 1, LocalTable = 255;
 
     /// <summary>RTPROT_KERNEL. systemd-networkd deletes all other rules that it has not made.</summary>
     private const byte Kernel = 2;
 
     /// <summary>Lists the rules of both families that look up a table.</summary>
-    public static IReadOnlyList<OutputRule> ListOutputRules(this RouteNetlink host, uint table)
+    public static IReadOnlyList<OutputRule> ListOutputRules(this RouteNetlink host, uint table) => [.. ListAll(host).Where(rule => rule.Table == table)];
+
+    /// <summary>The priorities of a family's rules, lowest first, without the rules that look up <paramref name="table"/> or the local table.</summary>
+    public static IReadOnlyList<uint> ListOtherPriorities(this RouteNetlink host, AddressFamily family, uint table) =>
+        [.. ListAll(host).Where(rule => rule.Family == family && rule.Table != table && rule.Table != LocalTable).Select(rule => rule.Priority).Order()];
+
+    /// <summary>Asks the kernel by which link it would send a UDP packet to each destination, as <c>ip route get</c> does.</summary>
+    /// <returns>The link's index for each destination; 0 if the kernel would not send the packet.</returns>
+    public static int[] FindOutputLinks(this RouteNetlink host, IPAddress source, IReadOnlyList<IPAddress> destinations, ushort port)
+    {
+        ArgumentNullException.ThrowIfNull(host);
+        ArgumentNullException.ThrowIfNull(destinations);
+        var (batch, links) = (new NetlinkBatch(), new int[destinations.Count]);
+        foreach (var (index, destination) in destinations.Index())
+        {
+            var writer = batch.Add(RouteMessage.Get, 0, "get route", (_, body) => links[index] = RouteMessage.Parse(body, clones: true)?.LinkIndex ?? 0,
+                excuses: _ => true);
+            RouteMessage.WriteLookup(writer, destination, source, entry: false);
+            RouteMessage.WriteUdpPort(writer, port);
+        }
+        host.Execute(batch);
+        return links;
+    }
+
+    public static void AddRule(this RouteNetlink host, OutputRule rule) =>
+        Send(host, RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, "add", rule);
+
+    public static void DeleteRule(this RouteNetlink host, OutputRule rule) => Send(host, RuleMessage.Delete, 0, "delete", rule);
+
+    private static List<OutputRule> ListAll(RouteNetlink host)
     {
         ArgumentNullException.ThrowIfNull(host);
         try
         {
-            return host.Socket.List("list rules", RuleMessage.Get, writer => RuleMessage.WriteList(writer, family: 0),
-                body => Parse(body) is { } rule && rule.Table == table ? rule : null);
+            return host.Socket.List("list rules", RuleMessage.Get, writer => RuleMessage.WriteList(writer, family: 0), Parse);
         }
         catch (NetlinkException e) when (e.Errno == Errno.NotSupported)
         {
@@ -33,11 +62,6 @@ public static class OutputRules
             return [];
         }
     }
-
-    public static void AddRule(this RouteNetlink host, OutputRule rule) =>
-        Send(host, RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, "add", rule);
-
-    public static void DeleteRule(this RouteNetlink host, OutputRule rule) => Send(host, RuleMessage.Delete, 0, "delete", rule);
 
     private static void Send(RouteNetlink host, ushort type, ushort flags, string verb, OutputRule rule)
     {

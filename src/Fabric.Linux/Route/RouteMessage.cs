@@ -13,7 +13,7 @@ internal static class RouteMessage
     public const int HeaderLength = 12;
 
     private const ushort Destination = 1, SourceOfPacket = 2, OutLink = 4, Gateway = 5, Priority = 6, PreferredSource = 7, Metrics = 8;
-    private const ushort CacheInfo = 12, TableNumber = 15, MetricMtu = 2;
+    private const ushort CacheInfo = 12, TableNumber = 15, IpProtocol = 27, DestinationPort = 29, MetricMtu = 2;
     private const uint OnLinkFlag = 4, ClonedFlag = 0x200, FibMatchFlag = 0x2000;
 
     /// <summary>Writes a route to make, or with <paramref name="deleting"/> the pattern of one to delete.</summary>
@@ -78,6 +78,13 @@ internal static class RouteMessage
         writer.Address(Destination, destination);
         if (source is not null)
             writer.Address(SourceOfPacket, source);
+    }
+
+    /// <summary>Makes the packet of a lookup a UDP datagram, for rules that match ports.</summary>
+    public static void WriteUdpPort(NetlinkWriter writer, ushort port)
+    {
+        writer.U8(IpProtocol, (byte)ProtocolType.Udp);
+        writer.Attribute(DestinationPort, [(byte)(port >> 8), (byte)port]);
     }
 
     /// <summary>Whether the answer to a lookup has a path MTU that was learned (RFC 1191) and will be forgotten again.</summary>

@@ -26,7 +26,7 @@ public enum PeerProtection
     [JsonStringEnumMemberName("encrypted")]
     Encrypted,
 
-    /// <summary>Strict mode drops them, because one of the two nodes has no key.</summary>
+    /// <summary>Strict mode lacks a key of one of the two nodes, or the host would route them past WireGuard.</summary>
     [JsonStringEnumMemberName("dropped")]
     Dropped,
 }

@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.CniServer;
 

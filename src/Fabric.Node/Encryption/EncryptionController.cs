@@ -16,8 +16,8 @@ namespace Fabric.Node.Encryption;
 /// <summary>Keeps the kernel's WireGuard as the options, the cluster's keys and the handshakes ask for.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
-    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal, TimeProvider time,
-    AgentLog log) : IAgentPart
+    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal,
+    HostNetworkWatch hostNetwork, TimeProvider time, AgentLog log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyTime = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
@@ -36,10 +36,13 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
 
     public WireGuardStatus Status { get; private set; } = WireGuardStatus.None;
 
-    /// <summary>The plaintext packets that strict mode has dropped since this agent started.</summary>
+    /// <summary>The plaintext packets that were dropped since this agent started.</summary>
     public (long Received, long Sent) Refused { get; private set; }
 
     public ImmutableArray<PeerSession> Sessions { get; private set; } = [];
+
+    /// <summary>The peers whose packets are dropped, because the kernel would send them past WireGuard.</summary>
+    public ImmutableSortedSet<NodeName> Misrouted { get; private set; } = [];
 
     /// <summary>The keys that peers may send to; null before the first complete pass.</summary>
     public ImmutableArray<WireGuardKey>? Offered { get; private set; }
@@ -67,6 +70,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     public Task RunAsync(CancellationToken cancellationToken)
     {
         fold.Changed += WakeIfOutdated;
+        hostNetwork.Changed += _wake.Set;
         return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(WakeIfOutdated, term), PassRepeatedlyAsync(term)], cancellationToken);
     }
 
@@ -151,10 +155,18 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     {
         if (_checkedAt is not { } since)
             return;
+        NodeName[] exposed = [.. Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsProtected(p.Peer, Status)).Select(p => p.Peer)];
         if (Applied.Mode == EncryptionMode.Strict && !Status.IsStrict)
-            journal.NoteInterruption("the rules of strict mode were missing", since, []);
-        else if (!Status.IsStrict && Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsRouted(p.Peer, Status)).ToList() is [_, ..] lost)
-            journal.NoteInterruption("the routes into WireGuard were missing", since, [.. lost.Select(p => p.Peer)]);
+        {
+            journal.NoteInterruption(Status switch
+            {
+                { HasStrictRules: true } => "the routes of strict mode were missing, and only nftables kept plaintext from leaving",
+                { HasStrictRoutes: true } => "the nftables rules of strict mode were missing, and only the routes and the bridge refused plaintext",
+                _ => "the nftables rules and the routes of strict mode were missing, so plaintext could leave",
+            }, since, []);
+        }
+        if (exposed.Length > 0 && !Status.HasStrictRules && (Applied.Mode != EncryptionMode.Strict || Status.HasStrictRoutes))
+            journal.NoteInterruption("tunnel packets were routed past WireGuard, so plaintext could leave", since, exposed);
     }
 
     private async Task<string?> ApplyAsync(EncryptionState plan, EncryptionPlanner planner, CancellationToken cancellationToken)
@@ -181,7 +193,8 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         if (fault is not null || !changes.IsEmpty)
             await ReadAsync(cancellationToken);
         var mode = plan.Mode == EncryptionMode.Strict && !Status.IsStrict ? EncryptionMode.On : plan.Mode;
-        (Applied, _checkedAt) = (plan.WithoutSessions(peer => !planner.IsRouted(peer, Status)) with { Mode = mode }, began);
+        (Applied, _checkedAt) = (plan.WithoutSessions(peer => !planner.IsProtected(peer, Status)) with { Mode = mode }, began);
+        Misrouted = [.. Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsRouted(p.Peer, Status)).Select(p => p.Peer)];
         journal.NoteMode(mode);
         if (mode != previous.Mode)
             log.Info($"encryption is {Names.Of(mode)} now");

@@ -16,7 +16,7 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     private readonly SliceWriter<EncryptionState, EncryptionEvent> _writer =
         new(host, fold, EncryptionEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
 
-    private EncryptionInterrupted? _unwritten;
+    private readonly List<EncryptionInterrupted> _unwritten = [];
     private DateTimeOffset? _strictSince;
 
     public EncryptionState State => _writer.State;
@@ -28,10 +28,14 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     /// <param name="peers">Empty: all.</param>
     public void NoteInterruption(string finding, DateTimeOffset since, NodeName[] peers)
     {
-        _unwritten = _unwritten is { } earlier ? earlier with { AffectedPeers = [] }
-            : new EncryptionInterrupted(finding, since, peers.Length > MaxAffectedPeers ? [] : [.. peers]);
+        var interruption = new EncryptionInterrupted(finding, since, peers.Length > MaxAffectedPeers ? [] : [.. peers]);
+        // While the journal can't be written, repeated findings become one, from the first time on and for all peers.
+        if (_unwritten.FindIndex(earlier => earlier.Finding == finding) is >= 0 and var index)
+            _unwritten[index] = _unwritten[index] with { AffectedPeers = [] };
+        else
+            _unwritten.Add(interruption);
         Interruptions++;
-        log.Warn($"encryption: {_unwritten.Summarize()}; restoring them");
+        log.Warn($"encryption: {interruption.Summarize()}; repairing that");
     }
 
     /// <summary>Notes what the kernel has now, for the next write.</summary>
@@ -47,11 +51,11 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     /// <summary>Writes what the kernel has.</summary>
     public async Task<string?> WriteAsync(EncryptionState applied)
     {
-        if (_unwritten is { } interruption)
+        while (_unwritten is [var interruption, ..])
         {
             if (await _writer.WriteAsync(_ => [interruption]) is { } fault)
                 return fault;
-            _unwritten = null;
+            _unwritten.RemoveAt(0);
         }
         return await WriteAsync(_ => applied);
     }

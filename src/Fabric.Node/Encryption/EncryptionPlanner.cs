@@ -39,6 +39,10 @@ internal sealed class EncryptionPlanner(
     /// <summary>Whether the kernel leads all tunnel packets to a peer into WireGuard.</summary>
     public bool IsRouted(NodeName peer, WireGuardStatus status) => VtepsOf(peer).All(status.RoutedVteps.Contains);
 
+    /// <summary>Whether no tunnel packet to a peer leaves in plaintext: the kernel encrypts it, or else drops it.</summary>
+    public bool IsProtected(NodeName peer, WireGuardStatus status) =>
+        VtepsOf(peer).All(vtep => status.RoutedVteps.Contains(vtep) || status.GuardedVteps.Contains(vtep));
+
     private static SessionKeys NewestOf(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) => new(keys[^1].PublicKey, peer.Keys[^1].PublicKey);
 
     private static EncryptionPeer? PeerOf(ClusterKeyEvent.KeysPublished? keys) =>
@@ -52,7 +56,7 @@ internal sealed class EncryptionPlanner(
     {
         var candidates = Pairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
         // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.
-        return mode == EncryptionMode.Strict || current is not null || IsRouted(peer.Peer, status)
+        return mode == EncryptionMode.Strict || current is not null || IsProtected(peer.Peer, status)
             ? candidates.FirstOrDefault(pair => pair == current || sessions.HasHandshake(pair)) ?? NewestOf(keys, peer)
             : candidates.FirstOrDefault(sessions.HasRecentHandshake);
     }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Datapath.Encryption;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -12,7 +13,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
 {
     private const string Condition = "Encrypted";
 
-    private static readonly TimeSpan OverdueAfter = 3 * WireGuardLayout.SessionLifetime;
+    private static readonly TimeSpan OverdueAfter = 3 * WireGuardLayout.MaxHandshakeInterval;
 
     // Metrics are collected off the event loop.
     private volatile Figures? _figures;
@@ -27,10 +28,13 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         }
         PeerSession[] silent =
             [.. controller.Sessions.Where(session => session.KeepsAlive && sessions.IsSilent(session.Keys)).DistinctBy(session => session.Peer)];
-        var peers = facts.State.Tunnels.Keys.ToLookup(state.ProtectionOf);
+        var peers = facts.State.Tunnels.Keys.ToLookup(peer => controller.Misrouted.Contains(peer) ? PeerProtection.Dropped : state.ProtectionOf(peer));
         (string Reason, string? Message)[] all =
         [
             ("NotSetUp", (controller.Fault ?? publisher.Fault) is { } fault ? $"encryption: {fault}" : null),
+            ("Misrouted", NodeList.Describe(controller.Misrouted) is { } misrouted
+                ? $"pod traffic to {misrouted} is dropped, because the host routes it past WireGuard: remove the routing rule in front of Fabric's (ip rule)"
+                : null),
             ("BlockedByFirewall", firewall.Fault),
             ("NoHandshake", Explain(silent)),
             ("PeerWithoutKey", options.Encryption.IsOn && !state.Keys.IsEmpty ? ExplainKeyless(state, facts.State) : null),
@@ -41,7 +45,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         _figures = new Figures(state.Mode, peers, silent.Length, controller.Refused, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions,
             IsBlocked: firewall.Fault is not null, IsHealthy: faults.Length == 0);
         facts = facts.WithConditions(faults.Select(f => f.Message))
-            with { PeerDetails = facts.PeerDetails.Add(WithStatistics(facts.State.Encryption, status)) };
+            with { PeerDetails = facts.PeerDetails.Add(WithLiveState(facts.State.Encryption, status, controller.Misrouted)) };
         return !options.Encryption.IsOn ? facts : facts.WithObjectCondition(faults is [var (reason, _), ..]
             ? new NodeCondition(Condition, false, reason, string.Join("; ", faults.Select(f => f.Message)))
             : peers[PeerProtection.Plaintext].Any() ? new NodeCondition(Condition, false, "Connecting", "handshakes with peers are in progress")
@@ -64,15 +68,21 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         metrics.Set("fabric_encryption_key_age_seconds", "The age of this node's oldest WireGuard key.", (facts.At - figures.KeyCreated)?.TotalSeconds ?? 0);
         metrics.Counter("fabric_encryption_interruptions_total", "Times that the routes or rules of encryption were found missing.")
             .IncTo(figures.Interruptions);
-        var refused = metrics.Counter("fabric_encryption_refused_packets_total", "Plaintext packets that strict mode has dropped.", "direction");
+        var refused = metrics.Counter("fabric_encryption_refused_packets_total", "Plaintext packets that were dropped.", "direction");
         refused.WithLabels("received").IncTo(figures.Refused.Received);
         refused.WithLabels("sent").IncTo(figures.Refused.Sent);
         return Task.CompletedTask;
     }
 
-    private static Func<PeerEntry, PeerEntry> WithStatistics(EncryptionState state, WireGuardStatus status) => entry =>
-        entry.Encryption is { } encryption && state.UsedOrNewestSession(entry.Peer) is { } session
-            ? entry with { Encryption = encryption with { Statistics = status.Sessions.GetValueOrDefault(session) } } : entry;
+    private static Func<PeerEntry, PeerEntry> WithLiveState(EncryptionState state, WireGuardStatus status, ImmutableSortedSet<NodeName> misrouted) => entry =>
+        entry.Encryption is not { } encryption || state.UsedOrNewestSession(entry.Peer) is not { } session ? entry : entry with
+        {
+            Encryption = encryption with
+            {
+                Statistics = status.Sessions.GetValueOrDefault(session),
+                Protection = misrouted.Contains(entry.Peer) ? PeerProtection.Dropped : encryption.Protection,
+            },
+        };
 
     private static string? ExplainKeyless(EncryptionState state, NodeState node) =>
         NodeList.Describe(node.Tunnels.Keys.Where(peer => !state.ByPeer.ContainsKey(peer))) is { } peers

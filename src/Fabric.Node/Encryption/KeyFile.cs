@@ -18,7 +18,7 @@ internal interface IKeyStore
 }
 
 /// <summary>The one place that has the private keys beside the kernel: a file in the state directory that only root reads.</summary>
-/// <param name="nodeUid">A file that another node wrote, as in a cloned disk image, is ignored.</param>
+/// <param name="nodeUid">A file that another node wrote is ignored.</param>
 internal sealed class KeyFile(string directory, string nodeUid, Action<string> warn) : IKeyStore
 {
     public const string Name = "wireguard-keys.json";

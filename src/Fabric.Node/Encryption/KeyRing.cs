@@ -3,6 +3,7 @@ using Fabric.Cluster.Encryption;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Encryption;
+using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Node.Options;
 
@@ -13,7 +14,8 @@ namespace Fabric.Node.Encryption;
 /// The kernels tell that: a session in use has regular handshakes, also while the peer's agent is down. So such a peer is not cut off, and a dead one delays
 /// nothing. Lives on the event loop.
 /// </remarks>
-internal sealed class KeyRing(NodeParameters node, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, AgentLog log)
+internal sealed class KeyRing(
+    NodeParameters node, NodeFold fold, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(15);
 
@@ -35,6 +37,11 @@ internal sealed class KeyRing(NodeParameters node, IWireGuard wireGuard, IKeySto
         try
         {
             Keys = store.Load();
+            if (!Keys.IsEmpty && MayBeClone())
+            {
+                log.Warn("the state directory was last used under another node name or address, so this node creates a new WireGuard key");
+                Save([]);
+            }
         }
         catch (IOException e)
         {
@@ -64,6 +71,13 @@ internal sealed class KeyRing(NodeParameters node, IWireGuard wireGuard, IKeySto
             (Fault, _failedAt) = (e is IOException ? $"the WireGuard keys can't be saved: {e.Message}" : e.Message, time.GetTimestamp());
         }
     }
+
+    /// <summary>
+    /// A copied disk has the original's uid too. Peers send to whoever last used a key, so the copy's handshakes would take over the original's traffic before
+    /// the cluster refuses the copy.
+    /// </summary>
+    private bool MayBeClone() => fold.State.Agent is { } previous && previous.Node != node.Options.NodeName
+        || fold.State.Bridge.Configured is { } bridge && !bridge.Vteps.Intersect(node.Vteps).Any();
 
     private ImmutableArray<OwnKey> Obsolete(EncryptionMode mode, ClusterKeys.Entry? entry) =>
         mode == EncryptionMode.Off ? entry is null ? Keys : []

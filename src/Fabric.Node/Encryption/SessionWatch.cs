@@ -30,7 +30,8 @@ internal sealed class SessionWatch(TimeProvider time)
 
     /// <summary>Whether the handshakes of a session with keepalives have stopped, or never began.</summary>
     public bool IsSilent(SessionKeys keys) =>
-        Find(keys) is { } seen && time.GetElapsedTime(seen.Since) > (seen.Handshake is null ? FirstHandshakeTimeout : WireGuardLayout.SessionLifetime);
+        Find(keys) is { } seen
+        && time.GetElapsedTime(seen.Since) > (seen.Handshake is null ? FirstHandshakeTimeout : WireGuardLayout.MaxHandshakeInterval);
 
     public bool IsInUse(SessionKeys keys) => HasHandshake(keys) && !IsSilent(keys);
 

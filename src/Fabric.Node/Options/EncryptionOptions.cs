@@ -19,7 +19,7 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
     public TimeSpan StrictDelay { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long an old key must be without handshakes before it is deleted. By default that proves that no peer uses it.</summary>
-    public TimeSpan KeyOverlap { get; init; } = WireGuardLayout.SessionLifetime;
+    public TimeSpan KeyOverlap { get; init; } = WireGuardLayout.MaxHandshakeInterval;
 
     public bool IsOn => Mode != EncryptionMode.Off;
 

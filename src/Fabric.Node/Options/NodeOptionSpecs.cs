@@ -29,7 +29,7 @@ public static class NodeOptionSpecs
         new("wireguard-port", "PORT", "The first of WireGuard's four UDP ports.", $"{EncryptionOptions.DefaultPort}"),
         new("wireguard-key-lifetime", "AGE|off", "The age at which this node replaces its WireGuard key.", "30d"),
         new("wireguard-key-overlap", "DURATION", "How long an old key must be without handshakes before it is deleted. "
-            + "With less than 3m, a rotation can cut off a peer whose agent is down.", "3m"),
+            + "With less than 4m, a rotation can cut off a peer whose agent is down.", "4m"),
         new("service-cidr", "CIDR[,CIDR6]|auto", "The CIDR of all ClusterIPs. It must not overlap --cluster-cidr. auto reads it from Kubernetes.",
             "10.96.0.0/12"),
         new("no-masquerade-cidr", "CIDR[,…]", "Destinations outside the cluster to which pod traffic is not masqueraded.", ""),

@@ -85,6 +85,7 @@ public sealed record NodeOptions
     {
         ServiceCidrs = ServiceCidrs, NodePortCidrs = NodePortCidrs, NotMasqueraded = NoMasqueradeCidrs, MinConntrackEntries = MinConntrackEntries,
         LogsDrops = LoggedDrops != LoggedDrops.Off, RecordsTraffic = FlowRecords is not null, HasLocalhostNodePorts = HasLocalhostNodePorts,
+        WantsStrictEncryption = Encryption is { Mode: EncryptionMode.Strict },
     };
 
     /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>

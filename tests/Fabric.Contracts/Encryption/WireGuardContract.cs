@@ -29,6 +29,7 @@ public abstract class WireGuardContract
         await bench.ApplyAsync([key], isStrict: false, session with { Sends = true });
         Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
         Assert.Equal([bench.PeerVtep], (await bench.Subject.ReadAsync(default)).RoutedVteps);
+        Assert.Equal([bench.PeerVtep], (await bench.Subject.ReadAsync(default)).GuardedVteps);
         Assert.Empty(await bench.ApplyAsync([key], isStrict: false, session with { Sends = true }));
 
         await bench.ApplyAsync([], isStrict: false);

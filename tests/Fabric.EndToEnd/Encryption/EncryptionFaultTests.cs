@@ -87,7 +87,8 @@ public sealed class EncryptionFaultTests(StrictEncryptionLab lab) : IClassFixtur
 
         var spans = report.MustEndWith(1).Json["spans"]!.AsArray().ToLookup(span => $"{span!["node"]} {span["peer"]}");
         Assert.Equal("refused", $"{Assert.Single(spans["node1 node2"])!["protection"]}");
-        Assert.Equal("on node3 the rules of strict mode were missing", $"{Assert.Single(spans["node1 node3"], span => span!["reason"] is not null)!["reason"]}");
+        Assert.Equal("on node3 the nftables rules of strict mode were missing, and only the routes and the bridge refused plaintext",
+            $"{Assert.Single(spans["node1 node3"], span => span!["reason"] is not null)!["reason"]}");
         Assert.Contains(spans["node1 node4"], span => $"{span!["reason"]}" == "the journal of node4 is missing");
     }
 }

@@ -38,7 +38,8 @@ public sealed class WireGuardTests : WireGuardContract
         await bench.AwaitHandshakeAsync(live);
         var before = Peers();
         Assert.Equal(1000, before.Length);
-        Assert.Equal(1000, (await bench.Subject.ReadAsync(default)).RoutedVteps.Count);
+        var status = await bench.Subject.ReadAsync(default);
+        Assert.Equal((1000, 1000), (status.RoutedVteps.Count, status.GuardedVteps.Count));
 
         sessions[500] = sessions[500] with { PeerKey = NewKey() };
         var changes = await bench.ApplyAsync([key], isStrict: true, sessions);
@@ -75,6 +76,42 @@ public sealed class WireGuardTests : WireGuardContract
         Assert.Equal(Delivery.Lost, await bench.SendAsync());
         await bench.ApplyAsync([], isStrict: true);
         Assert.True((await bench.Subject.ReadAsync(default)).IsStrict);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_earlier_routing_rule_lets_no_plaintext_out_and_is_overtaken(bool isV6)
+    {
+        await using var bench = new KernelWireGuardBench(isV6);
+        var key = await bench.Subject.CreateKeyAsync(1, default);
+        var (session, family) = (bench.SessionOf(key, sends: true), isV6 ? "-6" : "-4");
+        await bench.ApplyAsync([key], isStrict: false, session);
+        await bench.AcceptAtPeerAsync(session);
+        await bench.AwaitHandshakeAsync(session);
+
+        // As wg-quick adds it.
+        LabCommand.Run("ip", family, "rule", "add", "table", "main", "suppress_prefixlength", "0");
+        try
+        {
+            Assert.Equal(Delivery.Lost, await bench.SendAsync());
+            using var next = bench.NewAgent();
+            var status = await next.ReadAsync(default);
+            Assert.Empty(status.RoutedVteps);
+            Assert.Equal([bench.PeerVtep], status.GuardedVteps);
+            Assert.Equal(1, status.Refused.Sent);
+
+            await bench.ApplyAsync([key], isStrict: false, session);
+            Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
+            Assert.Empty(await bench.ApplyAsync([key], isStrict: false, session));
+        }
+        finally
+        {
+            LabCommand.Run("ip", family, "rule", "delete", "table", "main", "suppress_prefixlength", "0");
+        }
+
+        await bench.ApplyAsync([key], isStrict: false, session);
+        Assert.StartsWith("6413:", LabCommand.Run("ip", family, "rule", "list", "table", "4205838340"), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -64,7 +64,7 @@ public sealed class EncryptionSimulationTests
         SwitchOn(world, EncryptionMode.Strict);
         var first = world.Keys();
         EncryptionWorld.RequestRotation(world.Cluster, run.Random, null);
-        world.Watch(TimeSpan.FromMinutes(5));
+        world.Watch(TimeSpan.FromMinutes(6));
         run.Check(world.Keys().Length == 6, "each node has both keys");
 
         blocked.Clear();
@@ -85,6 +85,21 @@ public sealed class EncryptionSimulationTests
         run.Check(run.Loop.RunUntil(() => machine.Switch.Flows.Count > 0, TimeSpan.FromMinutes(1)), "the flows return");
         world.Watch(TimeSpan.FromSeconds(10));
         run.Check(world.Keys().SequenceEqual(keys), "the keys are the same");
+    });
+
+    [Fact]
+    public void A_reinstalled_node_with_the_same_name_gets_a_new_key_and_no_plaintext() => Play(3, (world, run) =>
+    {
+        SwitchOn(world, EncryptionMode.Strict);
+        var machine = world.Cluster.Machines[2];
+        var old = machine.WireGuard.Setup.Keys[0].Key;
+
+        machine.Reinstall();
+
+        // The model counts what a machine without an agent would send, although its bridge has no flows yet.
+        world.Allowed = [Delivery.Encrypted, Delivery.Lost, Delivery.RefusedPlaintext];
+        world.Await(() => EncryptionWorld.Deliveries(world.Cluster).All(d => d.Delivery == Delivery.Encrypted) ? null : "a node is cut off");
+        run.Check(!world.Cluster.Machines.SelectMany(m => m.WireGuard.Setup.Sessions).Any(session => session.PeerKey == old), "the old key is refused");
     });
 
     [Fact]
@@ -128,7 +143,7 @@ public sealed class EncryptionSimulationTests
         private EncryptionMode _mode;
 
         /// <summary>A rotation that is requested during another begins when that has deleted its old key.</summary>
-        public TimeSpan Delay => WireGuardLayout.SessionLifetime;
+        public TimeSpan Delay => WireGuardLayout.MaxHandshakeInterval;
 
         public void Change(FeatureScenario world)
         {

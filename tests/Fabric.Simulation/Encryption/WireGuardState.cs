@@ -8,7 +8,8 @@ namespace Fabric.Simulation;
 /// <summary>A simulated kernel's WireGuard. It outlives the agent, and shakes hands with the other machines' when it is looked at.</summary>
 internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine)
 {
-    private static readonly TimeSpan RekeyAfter = TimeSpan.FromSeconds(120);
+    /// <summary>The worst case: only the responder of an idle pair sends, and the keys expire between two of its keepalives.</summary>
+    private static readonly TimeSpan RekeyAfter = TimeSpan.FromSeconds(190);
 
     private static readonly WireGuardSetup s_none = new([], [], IsStrict: false, []);
 
@@ -19,6 +20,8 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
     private MachineNetwork Network => machine.Spec.Network;
 
     private IpAddress Vtep => IpAddress.Parse(machine.Spec.Vtep);
+
+    private ImmutableHashSet<IpAddress> Encrypted => [.. Setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)];
 
     public void Reboot() => Apply(s_none);
 
@@ -38,7 +41,7 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
     public WireGuardStatus Read() => new([.. Setup.Keys.Select(key => key.Key.PublicKey)],
         Setup.Sessions.ToImmutableDictionary(session => session.Keys,
             session => new SessionStatistics(WireGuardLayout.NameOf(session.Device), null, DateTimeOffset.UnixEpoch + LastHandshake(session), 0, 0)),
-        [.. Setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)], Setup.IsStrict);
+        Encrypted, Setup.IsStrict, Setup.IsStrict) { GuardedVteps = Encrypted };
 
     /// <summary>What becomes of a tunnel packet to another machine.</summary>
     public Delivery Send(WireGuardState to) => Setup.Sessions.FirstOrDefault(session => session.Sends && session.Vteps.Contains(to.Vtep)) is { } sending

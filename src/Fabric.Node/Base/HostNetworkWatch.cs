@@ -2,14 +2,14 @@ using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 
-namespace Fabric.Node.Agent;
+namespace Fabric.Node.Base;
 
 /// <summary>Reports changes that other programs make to the host network. Lives on the event loop.</summary>
 internal sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Raised when links, addresses or routes of this machine may have changed.</summary>
+    /// <summary>Raised when links, addresses, routes, routing rules or nftables rules of this machine may have changed.</summary>
     public event Action? Changed;
 
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -1,0 +1,44 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Datapath.Encryption;
+
+/// <summary>In strict mode the bridge drops other nodes' packets that lack <see cref="DecryptedMark"/>, so losing the nftables rules opens nothing.</summary>
+/// <param name="wantsStrictMode">Whether the options ask for it. The flows then also stay while the agent fails to restore the host's rules.</param>
+internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
+{
+    private NetworkParameters? _network;
+    private bool _isStrict, _isPlanned;
+
+    public static CauseRule Causes { get; } = new(EncryptionEvent.StreamKind, [EncryptionEvent.StreamKind],
+        (e, _) => e is EncryptionChanged { Peers.IsEmpty: true, RemovedPeers.IsEmpty: true } change ? [change.Source] : []);
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => (_network, _isPlanned) = (network, false);
+
+    public Plan Update(Plan plan, NodeState state)
+    {
+        _isStrict = state.Encryption.Mode == EncryptionMode.Strict || _isStrict && wantsStrictMode;
+        if (_isStrict == _isPlanned || state.Agent is not { } agent)
+            return plan;
+        _isPlanned = _isStrict;
+        var owner = EncryptionEvent.Stream(agent.Node);
+        return _isStrict ? plan.SetItem(owner, [.. For(_network!, FlowPlan.CauseOf(owner)).Select(PlannedFlow.Of)]) : plan.Remove(owner);
+    }
+
+    private static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
+    {
+        var (gateway, unmarked) = (network.Gateway!, Match.Any.PktMark(0, DecryptedMark.Bit));
+        // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
+        var routed =
+            from cluster in network.ClusterCidrs
+            from others in new IpBlock(cluster, gateway.PodCidrs.Where(cluster.Contains)).Peers
+            select unmarked.From(gateway.Port).From(others.Block);
+        return routed.Prepend(unmarked.From(network.TunnelPort))
+            .Select(match => Flow(new Cookie(FlowKind.Encryption, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Plaintext, match));
+    }
+}
