@@ -2,6 +2,7 @@ using System.Text;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 using Fabric.Node.Tests;
 
 namespace Fabric.History.Tests;
@@ -46,6 +47,30 @@ public sealed class NodePlacesTests
         Assert.Equal(longer.Horizon.LastOrdering, later.Seconds.Sum(second => second.Events));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Each_moment_of_a_random_journal_equals_the_fold_in_each_format(int level)
+    {
+        var features = NodeEventSamples.All.Values.OfType<IObservedEvent>().ToArray();
+        for (var seed = 1; seed <= TestTier.Cases(10); seed++)
+        {
+            var (random, at) = (new Random(seed), Story.Start);
+            await using var journal = new WrittenJournal(new NodeName("node-a")) { Level = level };
+            for (var left = 60; left > 0; left--)
+            {
+                var e = features[random.Next(features.Length)];
+                await journal.HappenAsync(ClusterObserver.Id(e.Source), at = at.AddMilliseconds(random.Next(2000)), e);
+                if (random.Next(25) == 0)
+                    await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(journal.State));
+            }
+            await using var history = await NodeHistory.OpenAsync(journal.Path, s_none);
+
+            await AssertAgreesAsync(history, await NodePlaces.ReadAsync(history, new SharedTunnels(), null, s_none));
+        }
+    }
+
     [Fact]
     public async Task A_moment_whose_events_were_dropped_is_unknown()
     {
@@ -87,9 +112,10 @@ public sealed class NodePlacesTests
         }
     }
 
-    private static string Describe(NodeState state) => Encoding.UTF8.GetString(NodeStateSnapshot.Of(NodeState.Initial with
+    /// <summary>Everything but what the index says that it leaves out, so that a new feature's state is compared too.</summary>
+    private static string Describe(NodeState state) => Encoding.UTF8.GetString(NodeStateSnapshot.Of(state with
     {
-        Ports = state.Ports, Tunnels = state.Tunnels, PodCidrs = state.PodCidrs, Agent = state.Agent,
+        Flows = NodeState.Initial.Flows, Drift = null, Pools = NodeState.Initial.Pools, Ordering = 0, Hlc = default,
         Bridge = NodeState.Initial.Bridge with { Configured = state.Bridge.Configured },
     }).Payload.Span);
 }

@@ -28,6 +28,9 @@ internal sealed class WrittenJournal : IAsyncDisposable
 
     public string Path { get; }
 
+    /// <summary>The format whose forms of events are written.</summary>
+    public int Level { get; init; } = FormatLevel.Newest;
+
     public NodeState State { get; private set; } = NodeState.Initial;
 
     public long HeadOf(PersistenceId stream) => _heads.GetValueOrDefault(stream);
@@ -44,12 +47,12 @@ internal sealed class WrittenJournal : IAsyncDisposable
             CommitId = new CommitId(_node.Value, 7, ++_commits),
             Hlc = new Hlc(at.ToUnixTimeMilliseconds(), 0),
             WallTime = at,
-            Manifest = NodeEvents.Catalog.ManifestOf(e),
+            Manifest = NodeEvents.Catalog.ManifestOf(e, Level),
             Correlation = request is null ? CorrelationId.None : new CorrelationId(request),
             Causation = cause,
             ObjectRef = about,
             Crc32C = 0,
-            Payload = NodeEvents.Catalog.Encode(e),
+            Payload = NodeEvents.Catalog.Encode(e, Level),
         }.Sealed();
         ImmutableArray<InternedText> texts = [.. e is IInterningEvent i ? i.Texts.Select(t => new InternedText(t.Id, t.Text)) : []];
         if (await _journal.AppendAsync(new Append(stream, head, [envelope], Durability.Process, texts), CancellationToken.None)

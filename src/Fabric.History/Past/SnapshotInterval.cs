@@ -19,7 +19,7 @@ internal sealed class SnapshotInterval
     private static readonly string[] s_ignored =
     [
         "address-allocated", "address-released", "ofport-taken", "ofport-freed", "flows-changed", "flows-reprogrammed", "drift-found", "foreign-groups-found",
-        "foreign-ports-found", "history-gap", "clock-stepped", "cluster-event-observed",
+        "foreign-ports-found", "history-gap", "clock-stepped",
     ];
 
     private static readonly FrozenDictionary<string, string> s_names = NodeEvents.Catalog.Manifests
