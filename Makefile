@@ -166,8 +166,9 @@ clean: ## Delete everything that was built
 	@find src tests bench samples \( -name bin -o -name obj \) -type d -prune -exec rm -rf {} +
 
 .PHONY: docs
-docs: ## Generate docs/reference and the chart's schema from the options, commands, custom resources and metrics
+docs: ## Generate docs/reference, the chart's schema and the vocabulary of redaction from the code
 	@FABRIC_WRITE_REFERENCE=1 $(STEP) 'generating the reference' dotnet test tests/Fabric.Cli.Tests -c Release --filter FullyQualifiedName~ReferenceTests
+	@FABRIC_WRITE_REFERENCE=1 $(STEP) 'generating the vocabulary of redaction' dotnet test tests/Fabric.Tidy --filter FullyQualifiedName~VocabularyTests
 
 .PHONY: manifests
 manifests: ## Render the manifests in k8s/ from the Helm chart (installs Helm and kubectl if they are missing)

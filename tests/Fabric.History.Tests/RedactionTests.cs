@@ -1,8 +1,12 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
@@ -89,7 +93,62 @@ public sealed class RedactionTests
         Assert.Equal(key, $"{entry![property]}");
     }
 
+    [Fact]
+    public void A_marker_in_any_string_or_key_of_any_event_or_state_is_replaced()
+    {
+        const string Marker = "zqxmark";
+        string[] forms =
+            ["{0}", "{1}-{0}", "{1} {0}", "{1}/{0}", "{0}/{1}", "{1}@{0}", "pods {0}=a,b in (c,{0})", "Pod {0}/{0} and Thing {0}", "{1}.{0}.example", "ü{0}"];
+        var leaks = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var (file, json) in Fixtures())
+        {
+            foreach (var form in forms)
+            {
+                var planted =
+                    Plant(JsonNode.Parse(json), text => string.Format(CultureInfo.InvariantCulture, form, Marker, text), plantsKeys: form == forms[1]);
+                var redacted =
+                    _redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, "state", default, JsonSerializer.SerializeToUtf8Bytes(planted)));
+                leaks.UnionWith(Regex.Matches(Encoding.UTF8.GetString(redacted.Payload.Span), $".{{0,30}}{Marker}").Select(leak => $"{file}: {leak}"));
+            }
+        }
+        Assert.Empty(leaks);
+
+        // Public keys have a fixed form, and name nothing.
+        static JsonNode? Plant(JsonNode? node, Func<string, string> plant, bool plantsKeys) => node switch
+        {
+            JsonObject members => new JsonObject(members.Where(m => !m.Key.EndsWith("Key", StringComparison.Ordinal))
+                .Select(m => KeyValuePair.Create(plantsKeys && m.Value is not JsonObject ? plant(m.Key) : m.Key, Plant(m.Value, plant, plantsKeys)))),
+            JsonArray items => new JsonArray([.. items.Select(item => Plant(item, plant, plantsKeys))]),
+            JsonValue value when value.TryGetValue(out string? text) => plant(text),
+            _ => node?.DeepClone(),
+        };
+    }
+
+    [Fact]
+    public void Every_redacted_event_can_still_be_read_in_each_format() => Assert.All(
+        from e in NodeEventSamples.All.Values
+        from level in Enumerable.Range(NodeEvents.Catalog.LevelOf(e), FormatLevel.Newest - NodeEvents.Catalog.LevelOf(e) + 1)
+        select new Snapshot(new PersistenceId("bridge", "b"), 1, NodeEvents.Catalog.ManifestOf(e, level), default, NodeEvents.Catalog.Encode(e, level)),
+        stored => Assert.True(NodeEvents.Catalog.TryDecode(stored.Manifest, _redaction.Snapshot(stored).Payload.Span, out _)));
+
+    [Fact]
+    public void A_selector_keeps_its_form_and_no_label_value()
+    {
+        var json = """{"set":"pods app=web,tier in (db,cache) in namespace shop"}"""u8.ToArray();
+
+        var redacted = JsonNode.Parse(_redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, "state", default, json)).Payload.Span);
+
+        Assert.Equal($"pods app={_redaction.RedactLabel("web")},tier in ({_redaction.RedactLabel("db")},{_redaction.RedactLabel("cache")}) "
+            + $"in namespace {_redaction.Learn("ns", "shop")}", $"{redacted!["set"]}");
+    }
+
+    private static IEnumerable<(string File, string Json)> Fixtures([CallerFilePath] string self = "") =>
+        from folder in (string[])["../Fabric.Messages.Tests/Fixtures", "../Fabric.Cluster.Tests/Fixtures", "Stored/Journals"]
+        from file in Directory.GetFiles(Path.Combine(Path.GetDirectoryName(self)!, folder), "*.json")
+        select (Path.GetFileName(file), File.ReadAllText(file));
+
     [Theory]
+    [InlineData("the bridge br-fabric is in sync with Open vSwitch again: 3 ports, OFPFMFC_TABLE_FULL after 12ms")]
     [InlineData("2026-05-04T03:02:01.250Z")]
     [InlineData("set_field:0x1/0x1f->reg0,goto_table:20")]
     [InlineData("set_field:0a:fa:b0:00:00:01->eth_src")]

@@ -8,15 +8,26 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Replaces the names of pods, namespaces and nodes, container ids and addresses in a journal's copy by pseudonyms.</summary>
-/// <remarks>Not safe for two threads.</remarks>
+/// <summary>Replaces names, labels, ids and addresses by pseudonyms, in a journal's copy or in any text.</summary>
+/// <remarks>
+/// Names that are known to be a pod's, a node's and so on get a pseudonym of their kind. Any other stays only if the <see cref="Vocabulary"/> covers it. Not
+/// safe for two threads.
+/// </remarks>
 public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 {
-    private const string CauseOfAny = "cause: ";
+    private const string CauseOfAny = "cause: ", AnyName = "name";
 
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
     private readonly Dictionary<long, long> _texts = [];
     private readonly Dictionary<long, long> _causes = [];
+
+    /// <summary>What is replaced in a text besides its addresses.</summary>
+    private enum Replace
+    {
+        Nothing,
+        Unknown,
+        UnknownAndNames,
+    }
 
     /// <param name="secret">The same one gives the same pseudonyms; null: a random one.</param>
     public static Redaction WithKey(string? secret) =>
@@ -29,6 +40,15 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 
     /// <summary>Replaces addresses, ids and the names learned so far in any text, such as a line of a log.</summary>
     public string Redact(string text) => CookieText().Replace(Sentence(text), CookieOf);
+
+    /// <summary>Replaces the value of a label, whatever it is.</summary>
+    public string RedactLabel(string value) => pseudonyms.Name(AnyName, value);
+
+    /// <summary>Replaces the addresses and unknown words of a text, but no name that is a common word.</summary>
+    public string RedactIdentifier(string text) => Sentence(text, Replace.Unknown);
+
+    /// <summary>Redacts the JSON of a flow or a pod in the file of flow records.</summary>
+    internal ReadOnlyMemory<byte> RedactJson(ReadOnlyMemory<byte> json, bool isPod) => Payload(json, isPod ? "pod" : "");
 
     public void Learn(EventEnvelope e) => Event(e);
 
@@ -43,7 +63,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             return new InternedText(cause.Id, cause.Text);
         }
         // A flow's text contains no names: replace only addresses and causes.
-        var redacted = InternedText.Of(CookieText().Replace(Sentence(text.Text, withNames: false), CookieOf));
+        var redacted = InternedText.Of(CookieText().Replace(Sentence(text.Text, Replace.Nothing), CookieOf));
         _texts[text.Id] = redacted.Id;
         return redacted;
     }
@@ -68,12 +88,11 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         {
             "port" => new PersistenceId(stream.Kind, Attachment(stream.Key)),
             _ when IsPerNode(stream) => new PersistenceId(stream.Kind, Node(stream.Key)),
-            ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source) && IsPerNode(source) =>
-                ClusterObserver.Id(Stream(source)),
+            ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source) => ClusterObserver.Id(Stream(source)),
             // tunnel/PEER, or tunnel/NETWORK/PEER in a virtual network.
             "tunnel" when stream.Key.LastIndexOf('/') + 1 is var peer =>
-                new PersistenceId(stream.Kind, stream.Key[..peer] + Node(stream.Key[peer..])),
-            _ => stream,
+                new PersistenceId(stream.Kind, RedactIdentifier(stream.Key[..peer]) + Node(stream.Key[peer..])),
+            _ => new PersistenceId(RedactIdentifier(stream.Kind), RedactIdentifier(stream.Key)),
         };
         if (redacted != stream)
             _causes.TryAdd(CauseSet.Of(stream).Id, CauseSet.Of(redacted).Id);
@@ -94,37 +113,39 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private string Id(string id) => id.Length == 0 ? id : _known[id] = pseudonyms.Id(id);
 
     // CONTAINER/IFNAME
-    private string Attachment(string text) => text.IndexOf('/') is > 0 and var end ? Id(text[..end]) + text[end..] : Id(text);
+    private string Attachment(string text) => text.IndexOf('/') is > 0 and var end ? Id(text[..end]) + RedactIdentifier(text[end..]) : Id(text);
 
     private ObjectRef? Object(ObjectRef? o) => o is null ? null : o with
     {
-        Namespace = Known("ns", o.Namespace), Name = Known(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = Id(o.Uid),
+        Kind = RedactIdentifier(o.Kind), Namespace = Known("ns", o.Namespace), Name = Known(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = Id(o.Uid),
     };
 
     /// <summary>A cookie holds its cause as a number derived from the entity's name, so it changes with the name.</summary>
     private string CookieOf(Match match)
     {
         var bits = ulong.Parse(match.Groups["bits"].Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-        if (!Cookie.TryRead(bits, out var cookie)
-            || cookie.Kind is not (FlowKind.Peer or FlowKind.Pod or FlowKind.Policy or FlowKind.Service or FlowKind.Egress or FlowKind.Routing))
+        // The bridge's own flows keep their cause unless its name is replaced.
+        if (!Cookie.TryRead(bits, out var cookie) || cookie.Kind is FlowKind.Bridge or FlowKind.Gateway && !_causes.ContainsKey((long)cookie.CauseSet))
             return match.Value;
         var cause = _causes.GetValueOrDefault((long)cookie.CauseSet, pseudonyms.Number((long)cookie.CauseSet) & (long)Cookie.MaxCauseSet);
         return $"cookie={new Cookie(cookie.Kind, (ulong)cause)}";
     }
 
-    /// <summary>A text of any form: addresses, ids and known names in it are replaced, everything else stays.</summary>
-    private string Sentence(string text, bool withNames = true) => Token().Replace(LoadedVtep().Replace(text, Vtep), match =>
+    /// <summary>A text of any form.</summary>
+    private string Sentence(string text, Replace replace = Replace.UnknownAndNames) => Token().Replace(LoadedVtep().Replace(text, Vtep), match =>
     {
         var token = match.Value;
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
             return pseudonyms.Mac(mac).ToString();
         if (match.Groups["ip"].Success)
             return Address(token);
-        return !withNames ? token
-            : match.Groups["id"].Success ? Id(token)
-            : _known.TryGetValue(token, out var known) ? known
-            : token.TrimEnd('.') is var word && _known.TryGetValue(word, out known) ? known + token[word.Length..]
-            : token;
+        if (replace == Replace.Nothing)
+            return token;
+        if (match.Groups["id"].Success)
+            return replace == Replace.Unknown ? token : Id(token);
+        var word = _known.ContainsKey(token) ? token : token.TrimEnd('.');
+        return (replace == Replace.UnknownAndNames && _known.TryGetValue(word, out var known) ? known
+            : Vocabulary.Covers(word) ? word : pseudonyms.Name(AnyName, word)) + token[word.Length..];
     });
 
     private string Vtep(Match match) =>
@@ -155,7 +176,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         |(?<![0-9.])(?<ip>[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(/[0-9]+(?![0-9]|\.[0-9]))?)
         |(?:(?<![0-9a-fA-F:.])|(?<=[g-zG-Z_][A-Za-z]*:))(?<ip>[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*(/[0-9]+)?)(?![0-9a-fA-F:])
         |(?<id>(?<![0-9A-Za-z])[0-9a-f]{12,}(?![0-9A-Za-z]))
-        |(?<name>[0-9A-Za-z][0-9A-Za-z.-]*)
+        |(?<name>[0-9\p{L}][0-9\p{L}.-]*)
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex Token();
 }

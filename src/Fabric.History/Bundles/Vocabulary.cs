@@ -1,0 +1,29 @@
+using System.Collections.Frozen;
+using System.Text.RegularExpressions;
+
+namespace Fabric.History;
+
+/// <summary>The words of Fabric's own code and of the programs that it works with. Redaction replaces every name that has another word in it.</summary>
+/// <remarks>A list of what may stay also protects the fields and messages that nobody has thought of. <c>make docs</c> writes the generated part.</remarks>
+internal static partial class Vocabulary
+{
+    private static readonly FrozenSet<string> s_words = Read("vocabulary.txt").Concat(Read("vocabulary.generated.txt"))
+        .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Whether a name consists of known words, numbers and single letters.</summary>
+    public static bool Covers(string name) =>
+        Word().Matches(Number().Replace(name, " ")).All(word => word.Value is [< '\x80'] || s_words.Contains(word.Value));
+
+    private static IEnumerable<string> Read(string resource)
+    {
+        using var reader = new StreamReader(typeof(Vocabulary).Assembly.GetManifestResourceStream(resource)!);
+        return reader.ReadToEnd().Split('\n').Where(line => !line.StartsWith('#')).SelectMany(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+    }
+
+    /// <summary>Hexadecimal numbers, and the host interfaces that are named after one.</summary>
+    [GeneratedRegex(@"\b(0x|fab|gone)?[0-9a-fA-F]+\b")]
+    private static partial Regex Number();
+
+    [GeneratedRegex(@"\p{Lu}+(?!\p{Ll})|\p{Lu}?[\p{L}-[\p{Lu}]]+")]
+    private static partial Regex Word();
+}
