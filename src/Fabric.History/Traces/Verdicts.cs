@@ -15,6 +15,8 @@ public static class Verdicts
 {
     private const int EventsBetweenReports = 256;
 
+    private static readonly TimeSpan s_settling = TimeSpan.FromSeconds(2);
+
     /// <param name="until">The last moment that counts; null: the journals' end.</param>
     /// <param name="progress">Gets the time up to which the journals are read, now and then.</param>
     /// <exception cref="HistoryException">A journal does not know one of the moments.</exception>
@@ -50,7 +52,9 @@ public static class Verdicts
         var began = nodes.Max(n => n.State.Hlc.Time);
         var first = await exchanges.SendAsync(nodes, question, cancellationToken);
         var (last, events) = (first, 0L);
-        var lastSince = began;
+        // Whether the last verdict in the story is that an end does not exist.
+        var isAbsent = IsAbsent(first, nodes);
+        var (lastSince, beginsAt) = (began, (DateTimeOffset?)null);
         var askedService = first.Service is not null;
         while (Earliest(timelines) is { } timeline)
         {
@@ -60,7 +64,7 @@ public static class Verdicts
                 progress?.Invoke(e.Envelope.Hlc.Time);
             if (HistoryGap.In(e.Event) is { } gap)
                 gaps.Add(gap);
-            if (!Matters(e.Event, before, timeline, last, question))
+            if (!Matters(e.Event, before, timeline, last, question) && !(isAbsent && last.HasEnds && e.Event is FlowEvent))
                 continue;
             var after = NodesOf(timelines);
             if (Briefly(e, timeline.Node) is { } faulty)
@@ -70,8 +74,17 @@ public static class Verdicts
                     flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, worse, nodes, meanwhile, WasBrief: true));
             }
             var now = await exchanges.SendAsync(after, question, cancellationToken);
-            if (now.IsAnswered != last.IsAnswered)
+            var appears = isAbsent && !IsAbsent(now, after);
+            // The story begins when both ends exist. A new pod's first denial may have another reason for a moment, until its policies are known.
+            if (flips.Count == 0 && (appears || !now.IsAnswered && !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_settling))
+            {
+                (first, beginsAt, isAbsent) = (now, beginsAt ?? e.Envelope.Hlc.Time, false);
+            }
+            else if (appears || now.IsAnswered != last.IsAnswered)
+            {
                 flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, now, nodes, after, WasBrief: false));
+                isAbsent = IsAbsent(now, after);
+            }
             if (now.ToString() != last.ToString())
                 lastSince = e.Envelope.Hlc.Time;
             (last, nodes) = (now, after);
@@ -80,9 +93,17 @@ public static class Verdicts
         if (askedService)
             gaps.InsertRange(0, timelines.Select(t => t.WithoutServices).OfType<HistoryGap>());
         var story = new VerdictStory(question, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
-        // That a pod did not exist at the beginning is not why its packets have never been answered.
-        return flips.Count == 0 && !first.HasEnds && last.HasEnds ? story with { First = last, BeginsAt = lastSince } : story;
+        return flips.Count == 0 && beginsAt is not null && last.HasEnds
+            ? story with { First = last, BeginsAt = lastSince } : story with { BeginsAt = beginsAt };
     }
+
+    /// <summary>Whether an end does not exist, or is a pod whose flows are not there yet.</summary>
+    private static bool IsAbsent(Exchange exchange, ImmutableArray<PastNode> nodes) => !exchange.IsAnswered && (!exchange.HasEnds
+        || exchange.Ends is { } ends && nodes.Any(node => IsBeingAttached(node, ends.Source) || IsBeingAttached(node, ends.Target)));
+
+    private static bool IsBeingAttached(PastNode node, AttachmentId? attachment) =>
+        attachment is { } id && node.State.Ports.GetValueOrDefault(id) is { Stage: not PortStage.Ready }
+        && new Cookie(FlowKind.Pod, (ulong)CauseSet.Of(Port.Id(id)).Id).Value is var cookie && !node.Tables.All.Any(flow => flow.Cookie == cookie);
 
     private static ImmutableArray<PastNode> NodesOf(List<NodeTimeline> timelines) => [.. timelines.Select(t => t.Node)];
 

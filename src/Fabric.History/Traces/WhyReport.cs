@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.History;
@@ -24,12 +25,13 @@ public static class WhyReport
             flips.ToImmutable(), story.Gaps)
         {
             Until = story.Until,
+            BeginsWithPod = story.BeginsAt is not null,
         };
     }
 }
 
 /// <summary>What <c>fabric why</c> answers.</summary>
-/// <param name="Since">The beginning of the time that was looked at, or of the only verdict since both ends exist.</param>
+/// <param name="Since">The beginning of the time that was looked at, or of the first verdict since both ends exist.</param>
 /// <param name="Before">How the packet fared then.</param>
 /// <param name="Now">How it fares at the end of that time.</param>
 /// <param name="HasPacket">False if there is no such packet then, because one of its ends is on none of these nodes.</param>
@@ -39,6 +41,10 @@ public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Bef
 {
     /// <summary>The end of the time that was looked at; null: the journals' end.</summary>
     public DateTimeOffset? Until { get; init; }
+
+    /// <summary>Whether an end did not exist at the beginning of the time that was looked at.</summary>
+    [JsonIgnore]
+    public bool BeginsWithPod { get; init; }
 }
 
 /// <summary>An event that changed the verdict.</summary>
