@@ -21,10 +21,13 @@ internal static class Tables
             var since = Words.Time(m.Since, a.At);
             var (underlay, pods) = (Words.List(m.UnderlayAddresses), Words.List(m.PodCidrs));
             string[] agent = hasAgents ? [Agent(m.Agent, a.At, verbose)] : [];
+            // Agents notice a failure before the lease expires.
+            var (state, reason) = m is { State: "up", Agent.UnreachableFrom.IsEmpty: false }
+                ? ("suspect", "its agent is unreachable, but its lease has not expired") : (m.State, m.Reason);
             if (verbose)
-                table.Add([name, m.State, .. agent, since, underlay, pods, m.Version, $"{m.Incarnation}", m.NodeUid, m.Reason]);
+                table.Add([name, state, .. agent, since, underlay, pods, m.Version, $"{m.Incarnation}", m.NodeUid, reason]);
             else
-                table.Add([name, m.State, .. agent, since, underlay, pods, m.Reason]);
+                table.Add([name, state, .. agent, since, underlay, pods, reason]);
         }
         table.Write(output);
         output.Write(a.AsOf is null

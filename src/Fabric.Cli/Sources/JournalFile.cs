@@ -15,7 +15,7 @@ internal static class JournalFile
         string path, EventQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (!File.Exists(path))
-            throw new CommandException(ExitCode.Usage, $"there is no journal at {path}");
+            throw new HistoryException($"there is no journal at {path}; name one with --journal");
         await using var history = !query.IsOfServices ? await NodeHistory.OpenAsync(path, cancellationToken)
             : await ServiceHistory.OpenAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of Services beside {path}");
         var catalog = query.IsOfServices ? ServiceEvents.Catalog : NodeHistory.Catalog;
