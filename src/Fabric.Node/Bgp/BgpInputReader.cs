@@ -8,6 +8,7 @@ using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
+using Fabric.Node.Base;
 using Fabric.Node.Bgp.Objects;
 using Fabric.Node.Cluster;
 using Fabric.Node.Kubernetes;
@@ -17,7 +18,7 @@ namespace Fabric.Node.Bgp;
 
 /// <summary>Gathers what a node's BGP configuration follows from. Lives on the event loop.</summary>
 internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterPlaces addresses,
-    ClusterStanding standing, Reconciler reconciler, ISwitch ovs, NodeOptions options, TimeProvider time)
+    ClusterStanding standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
 {
     /// <summary>A restart of ovs-vswitchd is shorter, and the kernel datapath forwards meanwhile.</summary>
     private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);
@@ -26,6 +27,8 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     private bool _hasForwarded;
     private string? _subnetFault;
     private (BridgeEvent.BridgeConfigured? Bridge, ImmutableArray<Cidr> Subnets) _underlay;
+    private ImmutableArray<HostAddress> _hostAddresses = [];
+    private bool _hasHostChanged;
 
     /// <summary>Why <see cref="Read"/> may be behind; null if it is not.</summary>
     public string? Fault => objects.Fault ?? _subnetFault;
@@ -45,18 +48,19 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
         if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
             return null;
-        if (_underlay.Bridge != bridge && !TryReadSubnets(bridge))
+        if ((_underlay.Bridge != bridge || _hasHostChanged) && !TryReadHost(bridge))
             return null;
-        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Egress, needsPools ? addresses.Addresses!.Held : null,
+        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Egress, addresses.Addresses,
             standing.Removal is not null ? "this node was removed from the cluster"
             : standing.IsDrained ? "this node is drained"
-            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null);
+            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses);
     }
 
     /// <param name="changed">Called whenever <see cref="Read"/> may give something else.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
         fold.Changed += changed;
+        hostNetwork.Changed += HostChanged;
         try
         {
             await TaskGroup.RunAsync(term =>
@@ -68,17 +72,30 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         finally
         {
             fold.Changed -= changed;
+            hostNetwork.Changed -= HostChanged;
+        }
+
+        void HostChanged()
+        {
+            _hasHostChanged = true;
+            changed();
         }
     }
 
-    private bool TryReadSubnets(BridgeEvent.BridgeConfigured bridge)
+    private bool TryReadHost(BridgeEvent.BridgeConfigured bridge)
     {
         try
         {
-            (_underlay, _subnetFault) = ((bridge, ConnectedSubnets.Of(bridge.Vteps)), null);
+            if (_underlay.Bridge != bridge)
+                _underlay = (bridge, ConnectedSubnets.Of(bridge.Vteps));
+            // The same array needs no new plan.
+            if (HostAddress.ReadAll() is var found && !found.SequenceEqual(_hostAddresses))
+                _hostAddresses = found;
+            (_hasHostChanged, _subnetFault) = (false, null);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
+            _hasHostChanged = true;
             _subnetFault = $"the host's routes can't be read, so BGP stays as it is: {e.Message}";
         }
         return _subnetFault is null;

@@ -18,6 +18,9 @@ internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceNam
 
     public IpAddress? Source { get; init; }
 
+    /// <summary>The global IPv6 next hop of a session that has no such address itself; null leaves it to the speaker.</summary>
+    public IpAddress? Ipv6NextHop { get; init; }
+
     public uint HoldSeconds { get; init; } = DefaultHoldSeconds;
 
     /// <summary>The routes' families: false is IPv4, true IPv6.</summary>

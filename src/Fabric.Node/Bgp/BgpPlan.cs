@@ -9,10 +9,10 @@ namespace Fabric.Node.Bgp;
 
 /// <summary>All that a node's BGP configuration follows from. Its parts are immutable, so equal inputs need no new plan.</summary>
 /// <param name="Subnets">Those of the node's underlay addresses.</param>
-/// <param name="Held">The pools' addresses; null while no advertisement names a pool.</param>
+/// <param name="Pools">The pools, and their addresses that are in use; null until they have been read, if no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
-    ServiceAddresses Services, EgressState Egress, ImmutableSortedDictionary<IpAddress, ImmutableArray<ClusterAddresses.Use>>? Held, string? Trouble);
+    ServiceAddresses Services, EgressState Egress, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses);
 
 /// <summary>What a node's BGP speaker is to do.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>
@@ -23,5 +23,8 @@ internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> N
     ImmutableSortedDictionary<Cidr, BgpRoute> Routes, ImmutableArray<BgpExport> Exports, ImmutableDictionary<Cidr, string> Withheld,
     ImmutableArray<string> Faults)
 {
+    /// <summary>The pools' addresses that are in use, outside this node's subnets, and selected by no advertisement.</summary>
+    public ImmutableArray<IpAddress> Unselected { get; init; } = [];
+
     public static BgpPlan None { get; } = new(default, [], [], BgpState.Empty.Routes, [], ImmutableDictionary<Cidr, string>.Empty, []);
 }

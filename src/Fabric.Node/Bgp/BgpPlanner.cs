@@ -29,7 +29,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         // Services may share an address.
         foreach (var same in OwnCandidates().Concat(ServiceCandidates()).GroupBy(candidate => candidate.Prefix))
         {
-            if (same.FirstOrDefault(c => c.WhyNot is null && exports.For(c) is not null) is { } chosen)
+            if (Together([.. same.Where(c => c.WhyNot is null && exports.For(c) is not null)]) is { } chosen)
                 routes[same.Key] = new BgpRoute(same.Key, chosen.Kind, chosen.Object, exports.For(chosen)!.Tag);
             else if (same.FirstOrDefault(c => c.WhyNot is not null && exports.For(c) is not null) is { WhyNot: { } reason })
                 withheld[same.Key] = reason;
@@ -38,7 +38,42 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         // Only direct packets use the main table's routes to other nodes' pods. In the mode tunnel these would take the host's own packets.
         var pods = bridge.DirectMtuBytes is null || options.RoutingMode == RoutingMode.Tunnel ? bridge.ClusterCidrs : bridge.PodCidrs;
         return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
-            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]);
+            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unselected = [.. Unselected()] };
+    }
+
+    /// <summary>One route for all objects with the same address. Each peer gets it that would get one of them.</summary>
+    private static BgpCandidate? Together(BgpCandidate[] same) => same.Length < 2 ? same.FirstOrDefault() : same[0] with
+    {
+        Advertisements = [.. same.SelectMany(c => c.Advertisements).DistinctBy(a => a.Name).OrderBy(a => a.Name, StringComparer.Ordinal)],
+        IsForKubeRouter = same.Any(c => c.IsForKubeRouter), IsLastResort = same.All(c => c.IsLastResort),
+    };
+
+    /// <summary>Other nodes' advertisements count too, and addresses in this node's subnets are reached by ARP and NDP.</summary>
+    private IEnumerable<IpAddress> Unselected()
+    {
+        var services = inputs.Services.Services.Values
+            .SelectMany(service => service.Addresses, (service, address) => (service.Labels, Routable: address)).ToLookup(use => use.Routable.Address);
+        return (inputs.Pools?.Held.Keys ?? []).Where(address => !inputs.HostAddresses.Any(own => !own.IsVirtual && own.Subnet.Contains(address))
+            && !(services.Contains(address)
+                ? services[address].Any(use => use.Routable.Annotated is not null
+                    || inputs.Objects.Advertisements.Any(a => Selects(a, use.Routable.Kind, address) && a.ServiceSelector?.Matches(use.Labels) != false))
+                : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKind.EgressIP, address))));
+    }
+
+    /// <summary>FRR takes the first global IPv6 address that it has seen on the session's interface, which may be a virtual IP.</summary>
+    private IpAddress? Ipv6NextHopOf(BgpNeighbor neighbor)
+    {
+        if (neighbor.Address is { IsV6: true } || !neighbor.Families.Contains(true))
+            return null;
+        var (all, vteps) = (inputs.HostAddresses, inputs.Bridge.Vteps);
+        var device = neighbor.Interface?.Value ?? (all.FirstOrDefault(own => own.Address == neighbor.Source)
+            ?? all.FirstOrDefault(own => !own.IsVirtual && own.Subnet.Contains(neighbor.Address!.Value)))?.Device;
+        var onLink = all.Where(own => own.Device == device && own.Address.IsV6).OrderBy(own => own.IsVirtual).ThenBy(own => !vteps.Contains(own.Address));
+        if (onLink.FirstOrDefault() is not { IsVirtual: true })
+            return onLink.FirstOrDefault()?.Address;
+        // FRR would use the link-local address if there were no global one, but can't be told to.
+        _faults.Add($"BGPPeer {neighbor.Name}: the router may refuse IPv6 routes, because {device} has only virtual IPv6 addresses: give it one of its own");
+        return all.FirstOrDefault(own => own is { Address.IsV6: true, IsVirtual: false })?.Address;
     }
 
     private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
@@ -60,7 +95,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
             else if (peers.Find(other => other.Neighbor.Key == neighbor.Key) is { Neighbor.Name: var other })
                 _faults.Add($"BGPPeer {neighbor.Name} is ignored: {other} has the neighbor {neighbor.Key} too; give them different nodeSelectors");
             else
-                peers.Add(peer with { Neighbor = neighbor });
+                peers.Add(peer with { Neighbor = neighbor with { Ipv6NextHop = Ipv6NextHopOf(neighbor) } });
         }
         return peers;
     }
@@ -104,11 +139,16 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
 
     private bool HasTaint(string key) => inputs.Node.Spec?.Taints?.Any(taint => taint.Key == key) == true;
 
-    private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) =>
-    [
-        .. _advertisements.Where(a => a.Kinds.Contains(kind) && (a.Pools.IsEmpty || kind is not (BgpRouteKind.LoadBalancerIP or BgpRouteKind.EgressIP)
-            || inputs.Held?.GetValueOrDefault(address, []).Any(use => a.Pools.Contains(use.Pool)) == true)),
-    ];
+    private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) => [.. _advertisements.Where(a => Selects(a, kind, address))];
+
+    private bool Selects(BgpAdvertisement advertisement, BgpRouteKind kind, IpAddress address) => advertisement.Kinds.Contains(kind)
+        && (advertisement.Pools.IsEmpty || kind is not (BgpRouteKind.LoadBalancerIP or BgpRouteKind.EgressIP)
+            || PoolsOf(address).Any(advertisement.Pools.Contains));
+
+    /// <summary>The pools that have an address now. An address stays in use when its pool shrinks or goes, and then still counts as that pool's.</summary>
+    private IEnumerable<string> PoolsOf(IpAddress address) =>
+        inputs.Pools?.Pools.Where(pool => pool.Value.Any(range => range.Contains(address))).Select(pool => pool.Key).ToList() is [_, ..] present ? present
+        : inputs.Pools?.Held.GetValueOrDefault(address, []).Select(use => use.Pool) ?? [];
 
     private static Cidr Host(IpAddress address) => new(address, address.Width);
 }

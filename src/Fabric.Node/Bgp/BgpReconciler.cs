@@ -12,6 +12,8 @@ namespace Fabric.Node.Bgp;
 internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, BgpJournal journal, NodeOptions options, TimeProvider time, AgentLog log)
     : IAgentPart
 {
+    private const int MaxNamed = 5;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), AuditInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>Changes come in bursts, and each plan reads all Services.</summary>
@@ -29,6 +31,9 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
 
     /// <summary>What is wrong, apart from sessions that are down.</summary>
     public ImmutableArray<string> Faults { get; private set; } = [];
+
+    /// <summary>Names the addresses that no router gets. That is no fault, because routers may have static routes to them.</summary>
+    public string? Unselected { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(term => [inputs.RunAsync(_wake.Set, term), KeepAsync(term)], cancellationToken);
@@ -94,5 +99,10 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
             log.Warn($"BGP: {fault}");
         Faults = faults;
+        var unselected = _planned?.Plan.Unselected is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxNamed))}"
+            + $"{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}: check the advertisements' addressPools and selectors";
+        if (unselected is not null && unselected != Unselected)
+            log.Warn($"BGP: {unselected}");
+        Unselected = unselected;
     }
 }

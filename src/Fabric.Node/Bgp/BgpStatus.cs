@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
@@ -45,7 +44,8 @@ internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = n
     {
         var answer = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpAnswers.Of(past.At, [])), request.Aborted)
-            : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler?.Faults ?? ImmutableArray.Create("BGP is off: set the option bgp to frr or kernel"));
+            : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler is null ? ["BGP is off: set the option bgp to frr or kernel"]
+                : reconciler.Unselected is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
         await request.WriteAsync(answer, AdminJson.Default.BgpAnswer);
     }
 }

@@ -268,6 +268,19 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
 
     private static string PrefixOf(int number, bool isV6) => $"{IpOf(number, isV6)}/{(isV6 ? 128 : 32)}";
 
+    /// <summary>With that capability, even an empty one, BIRD keeps a dead node's routes for two minutes.</summary>
+    [SkippableFact]
+    public Task A_peer_without_graceful_restart_is_not_offered_it() => lab.TestAsync(async () =>
+    {
+        await AwaitPathAsync(lab.Third, lab.First, PathKind.Direct);
+
+        Assert.DoesNotMatch("(?i)graceful restart", OfferedBy(lab.First, rack: 0));
+        Assert.Contains("Graceful restart", OfferedBy(lab.Third, rack: 1), StringComparison.Ordinal);
+
+        string OfferedBy(EndToEndNode node, int rack) =>
+            lab.Routers[rack].Control($"show protocols all {SessionOf(node, isV6: false)}").Split("Neighbor capabilities")[1].Split("Session:")[0];
+    });
+
     private static Task AwaitOutputAsync(EndToEndNode node, string text, params string[] command) => LabWait.UntilAsync(
         async () => (await FabricTool.RunAsync(node, command)).Stdout.Contains(text, StringComparison.Ordinal), $"fabric {command[0]} says: {text}", Long);
 

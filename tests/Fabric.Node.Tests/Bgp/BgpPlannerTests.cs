@@ -1,5 +1,8 @@
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.Node.Bgp;
+using Fabric.Node.Bgp.Frr;
 
 namespace Fabric.Node.Tests.Bgp;
 
@@ -106,5 +109,62 @@ public sealed class BgpPlannerTests
         Assert.Equal("tor", Assert.Single(plan.Neighbors).Name);
         Assert.Contains(fault, Assert.Single(plan.Faults), StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", plan.Faults[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Each_Service_on_a_shared_address_reaches_its_own_peers()
+    {
+        _world.Peer("outer", "address: 10.90.0.253, localASN: 65001", "side: b").Peer("tor", Tor, "side: a");
+        foreach (var (number, side) in new[] { (1, "a"), (2, "b") })
+        {
+            var selector = $"{{matchLabels: {{side: {side}}}}}";
+            _world.Advertise(side, $"advertise: [LoadBalancerIP], peerSelector: {selector}, serviceSelector: {selector}")
+                .Service(number, metadata: $"labels: {{side: {side}}}", address: 9);
+        }
+
+        Assert.Equal(["192.0.2.9/32 to outer", "192.0.2.9/32 to tor"], _world.Routes().Order());
+        Assert.Equal(["192.0.2.9/32 to tor"], _world.Service(2, endpointAt: null, metadata: "labels: {side: b}", address: 9).Routes());
+    }
+
+    [Theory]
+    [InlineData("new", "192.0.2.0/24", "new", true)]
+    [InlineData("new", "192.0.2.0/24", "old", false)]
+    [InlineData("old", "198.51.100.0/24", "old", true)]
+    public void An_address_belongs_to_the_pool_that_has_it_now_and_is_reported_if_nothing_selects_it(string pool, string range, string selected, bool isSent)
+    {
+        var (address, initial) = (IpAddress.Parse("192.0.2.1"), new ClusterAddresses().Initial);
+        _world.Pools = initial with
+        {
+            Pools = initial.Pools.Add(pool, [AddressRange.Parse(range)]),
+            Held = initial.Held.Add(address, [new ClusterAddresses.Use("old", new AddressHolder("Service", "shop", "s1", "uid"), default, null)]),
+        };
+
+        _world.Service(1).Advertise("public", $"advertise: [LoadBalancerIP], addressPools: [{selected}]");
+
+        Assert.Equal(isSent ? ["192.0.2.1/32 to tor"] : [], _world.Routes());
+        Assert.Equal(isSent ? [] : [address], _world.Plan().Unselected);
+    }
+
+    [Theory]
+    [InlineData("address: 10.90.0.254, families: [IPv4, IPv6]", "fd00:90::1")]
+    [InlineData("address: 10.91.0.254, families: [IPv6]", "fd00:91::1")]
+    [InlineData("interface: eth1", "fd00:91::1")]
+    [InlineData("interface: eth2", null)]
+    [InlineData("address: 10.90.0.254", null)]
+    public void No_virtual_IP_is_an_IPv6_next_hop(string peer, string? nextHop)
+    {
+        _world.HostAddresses =
+        [
+            On("eth0", "fd00:90::80", isVirtual: true), On("eth0", "fd00:90::77"), On("eth0", "fd00:90::1"), On("eth0", "10.90.0.1"),
+            On("eth1", "fd00:91::80", isVirtual: true), On("eth1", "fd00:91::1"), On("eth1", "10.91.0.1"),
+        ];
+
+        var file = new FrrConfiguration(_world.Peer("tor", $"{peer}, localASN: 65001").Advertise("pods", "advertise: [PodCIDR]").Plan(), []).BgpdFile();
+
+        Assert.Equal(nextHop,
+            file.Split('\n').Where(line => line.StartsWith("set ipv6 next-hop", StringComparison.Ordinal)).Distinct().SingleOrDefault()?.Split(' ')[^1]);
+
+        static HostAddress On(string device, string address, bool isVirtual = false) =>
+            new(device, IpAddress.Parse(address), new Cidr(IpAddress.Parse(address), 24), isVirtual);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -25,6 +26,10 @@ internal sealed class BgpWorld
 
     public NodeOptions Options { get; set; } = SampleOptions.Parameters("node-a").Options with { Bgp = new BgpOptions(BgpSpeakerKind.Frr, "/frr", 179) };
 
+    public ClusterAddresses.State? Pools { get; set; }
+
+    public ImmutableArray<HostAddress> HostAddresses { get; set; } = [];
+
     public string? Trouble { get; set; }
 
     public string Password { get; set; } = "secret";
@@ -49,13 +54,13 @@ internal sealed class BgpWorld
 
     /// <summary>A LoadBalancer Service with the ClusterIP 10.96.0.N and the LoadBalancer IP 192.0.2.N.</summary>
     /// <param name="endpointAt">The node of its one endpoint; null: it has none.</param>
-    public BgpWorld Service(int number, string? endpointAt = "node-b", string policy = "Cluster", string metadata = "labels: {}")
+    public BgpWorld Service(int number, string? endpointAt = "node-b", string policy = "Cluster", string metadata = "labels: {}", int? address = null)
     {
         var key = new ObjectKey("shop", $"s{number}");
         var service = Parse($$$"""
             metadata: {name: {{{key.Name}}}, namespace: shop, {{{metadata}}} }
             spec: {type: LoadBalancer, clusterIPs: [10.96.0.{{{number}}}], externalTrafficPolicy: {{{policy}}} }
-            status: {loadBalancer: {ingress: [{ip: 192.0.2.{{{number}}} }] }}
+            status: {loadBalancer: {ingress: [{ip: 192.0.2.{{{address ?? number}}} }] }}
             """, ServiceObject.Resource);
         _services = new ServiceAddresses(_services.Services.SetItem(key, RoutableService.Of(service)),
             _services.Slices.SetItem(key, new SliceSummary(key, IsV6: false, IsServing: endpointAt is not null, IsReadyHere: endpointAt == "node-a")));
@@ -70,7 +75,7 @@ internal sealed class BgpWorld
 
     public BgpPlan Plan() => new BgpPlanner(new BgpInputs(Node, s_bridge, [Cidr.Parse("10.90.0.0/24"), Cidr.Parse("fd00:90::/64")], HasPodCidrs: true,
         new BgpObjectSet([.. _peers], [.. _advertisements], ImmutableDictionary<string, BgpObjectFault>.Empty),
-        _services, EgressState.Empty, null, Trouble), Options).Plan();
+        _services, EgressState.Empty, Pools, Trouble, HostAddresses), Options).Plan();
 
     /// <summary>Each route that a peer gets, as <c>PREFIX to PEER ATTRIBUTES</c>.</summary>
     public string[] Routes()

@@ -77,15 +77,17 @@ internal sealed class FrrConfiguration
     {
         string[] settings = [.. SettingsOf(neighbor).OfType<string>().Select(setting => $"neighbor {neighbor.Key} {setting}")];
         Neighbors[neighbor.Key] = [.. settings, $"neighbor {neighbor.Key} description {NameOf([.. settings, string.Join(' ', neighbor.Families)])}"];
-        var outbound = RouteMap(
-        [
-            .. from export in exports
-               from target in export.Targets
-               where target.Session == neighbor.Name
-               select (string[])["permit", $"match tag {export.Tag}", .. ActionsOf(target).OfType<string>()],
-        ]);
         foreach (var isV6 in neighbor.Families)
         {
+            // On an unnumbered session, IPv4 routes have the IPv6 next hop too.
+            var nextHop = neighbor.Ipv6NextHop is { } own && (isV6 || neighbor.Interface is not null) ? $"set ipv6 next-hop global {own}" : null;
+            var outbound = RouteMap(
+            [
+                .. from export in exports
+                   from target in export.Targets
+                   where target.Session == neighbor.Name
+                   select (string[])["permit", $"match tag {export.Tag}", .. ActionsOf(target).Append(nextHop).OfType<string>()],
+            ]);
             Families[isV6].AddRange(((string[])[$"route-map {Inbound(neighbor, plan, isV6)} in", $"route-map {outbound} out",
                 $"maximum-prefix {MaxLearnedRoutes} restart 1", "activate"]).Select(setting => $"neighbor {neighbor.Key} {setting}"));
         }
@@ -102,7 +104,8 @@ internal sealed class FrrConfiguration
         $"timers connect {ConnectRetrySeconds}",
         // IPv4 routes with an IPv6 next hop (RFC 8950). An unnumbered session has that anyway.
         neighbor.Address is { IsV6: true } && neighbor.Families.Contains(false) ? "capability extended-nexthop" : null,
-        neighbor.RestartSeconds is null ? null : "graceful-restart",
+        // FRR announces the capability by default, and some routers then keep the routes of a session that has ended.
+        neighbor.RestartSeconds is null ? "graceful-restart-disable" : "graceful-restart",
         neighbor.Bfd is { } bfd ? $"bfd profile {Profile(bfd)}" : null,
     ];
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 using static Fabric.Node.Bgp.Objects.BgpFields;
 
@@ -65,38 +64,26 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
     {
         const string Field = $"{Prefix}peers";
         // The parser recurses, so deep nesting would overflow the stack.
-        if (yaml.Length > MaxPeersBytes || Depth(yaml) > 2)
+        if (yaml.Length > MaxPeersBytes)
             throw new FormatException($"{Field} must be a flat YAML list of at most {MaxPeersBytes} bytes");
-        try
-        {
-            var stream = new YamlStream();
-            stream.Load(new StringReader(yaml));
-            return stream.Documents is [{ RootNode: YamlSequenceNode list }] && list.All(item => item is YamlMappingNode)
-                ? [.. list.Cast<YamlMappingNode>().Select((peer, i) => (Func<string, (string, string?)>)(key =>
-                    ($"{Field}[{i}].{key}", peer.Children.TryGetValue(key, out var value) ? (value as YamlScalarNode)?.Value : null)))]
-                : throw new FormatException($"{Field} must be a YAML list of peers, each with remoteip and remoteasn");
-        }
-        catch (Exception e) when (e is YamlException or ArgumentException)
-        {
-            // The parser's message may quote a password.
-            throw new FormatException($"{Field} is not valid YAML");
-        }
+        return Load(yaml) is [{ RootNode: YamlSequenceNode list }] && list.All(item => item is YamlMappingNode)
+            ? [.. list.Cast<YamlMappingNode>().Select((peer, i) => (Func<string, (string, string?)>)(key => ($"{Field}[{i}].{key}",
+                peer.Children.TryGetValue(key, out var value)
+                    ? (value as YamlScalarNode ?? throw new FormatException($"{Field} must be a flat YAML list")).Value : null)))]
+            : throw new FormatException($"{Field} must be a flat YAML list of peers, each with remoteip and remoteasn");
     }
 
-    private static int Depth(string yaml)
+    private static IList<YamlDocument> Load(string yaml)
     {
-        var (parser, depth, deepest) = (new Parser(new StringReader(yaml)), 0, 0);
         try
         {
-            // The stream and its document are two levels.
-            while (parser.MoveNext())
-                deepest = Math.Max(deepest, depth += parser.Current!.NestingIncrease);
+            return YamlInput.Load(yaml);
         }
-        catch (Exception e) when (e is YamlException or InvalidOperationException)
+        catch (FormatException)
         {
-            throw new FormatException($"{Prefix}peers is not valid YAML");
+            // The parser's message may quote a password.
+            throw new FormatException($"{Prefix}peers is not valid YAML, or not a flat YAML list");
         }
-        return deepest - 2;
     }
 
     private static BgpNeighbor NeighborOf(Func<string, (string Field, string? Text)> peer, uint localAsn)
