@@ -100,6 +100,32 @@ public sealed class ConvertTests
             $"{pool["metadata"]!.ToJsonString()} {pool["spec"]!.ToJsonString()}");
     }
 
+    [Theory]
+    [InlineData("localASN: 65010", "\"localASN\":65010", null)]
+    [InlineData("keepaliveTime: 3s", "\"holdTimeSeconds\":9", null)]
+    [InlineData("holdTime: 30s, keepaliveTime: 3s", "\"holdTimeSeconds\":30", "keepaliveTime becomes 10s")]
+    [InlineData("holdTime: 0s, peerPort: 0", "\"192.0.2.1\",\"peerASN\":64512,\"localASN\":65001}", "holdTime 0s is not converted")]
+    [InlineData("connectTime: 10s", "65001", "BGPPeer router: connectTime is not converted")]
+    [InlineData("fieldOfTomorrow: {a: 1}, flagOfTomorrow: false", "65001", "BGPPeer router: fieldOfTomorrow is not converted")]
+    [InlineData("disableMP: false", "\"families\":[\"IPv4\",\"IPv6\"]", null, "'2001:db8::/120'")]
+    [InlineData("disableMP: false, dualStackAddressFamily: false", "65001}", "no peer gets the pools' IPv6 addresses", "'2001:db8::/120'")]
+    public void Each_field_of_a_peer_is_converted_or_named(string fields, string converted, string? warning, string addresses = "192.0.2.64/27")
+    {
+        var conversion = Convert(Pool("a", $"addresses: [{addresses}]"), "{kind: BGPAdvertisement, metadata: {name: all}}",
+            $"{{kind: BGPPeer, metadata: {{name: router}}, spec: {{myASN: 65001, peerASN: 64512, peerAddress: 192.0.2.1, {fields}}}}}");
+
+        Assert.Contains(converted, conversion.Run()[1]["spec"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Equal(warning is null ? 0 : 1, conversion.Warnings.Count);
+        Assert.All(conversion.Warnings, said => Assert.Contains(warning!, said, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("[", "]")]
+    [InlineData("{a: ", "}")]
+    [InlineData("- ", "")]
+    public void Deeply_nested_YAML_is_refused(string open, string close) => Assert.Contains("nested more than", Assert.Throws<FormatException>(
+        () => Convert(string.Concat(Enumerable.Repeat(open, 60_000).Concat(Enumerable.Repeat(close, 60_000))))).Message, StringComparison.Ordinal);
+
     private static string Pool(string name, string spec) => $"{{kind: IPAddressPool, metadata: {{name: {name}}}, spec: {{{spec}}}}}";
 
     private static MetalLbConversion Convert(params string[] objects) => new([.. YamlObjects.Read(string.Join("\n---\n", objects)).Select(o => o.Object)]);

@@ -67,7 +67,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     {
         try
         {
-            var values = ParseYaml(file, File.ReadAllText(file));
+            var values = ParseYaml(file, YamlInput.ReadFile(file));
             return this with
             {
                 Image = values?["image"] is { } image ? ImageOf(image) : Image,

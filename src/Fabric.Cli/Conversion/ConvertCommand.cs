@@ -51,7 +51,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
     {
         try
         {
-            var text = file == "-" ? await Console.In.ReadToEndAsync(cancellationToken) : await File.ReadAllTextAsync(file, cancellationToken);
+            var text = await YamlObjects.ReadTextAsync(file, cancellationToken);
             return [.. YamlObjects.Read(text).Select(document => document.Object)];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

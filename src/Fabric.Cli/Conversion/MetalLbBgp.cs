@@ -16,29 +16,55 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
     /// <summary>FRR's defaults, which MetalLB's BFD profiles have too.</summary>
     private const int DefaultInterval = 300, DefaultMultiplier = 3;
 
-    public JsonObject Peer(MetalLbObject peer)
+    private const int MaxLabelLength = 63;
+
+    public static string FamilyOf(string address) => address.Contains(':', StringComparison.Ordinal) ? "IPv6" : "IPv4";
+
+    /// <param name="advertised">The families of the pools that are advertised by BGP.</param>
+    public JsonObject Peer(MetalLbObject peer, IReadOnlySet<string> advertised)
     {
         var (name, spec) = (peer.Metadata!.Name, peer.Spec ?? new MetalLbSpec());
         if (spec.Vrf is { Length: > 0 })
             throw new FormatException("Fabric has no sessions in a VRF");
         if (spec.Password is { Length: > 0 })
             throw new FormatException("Fabric reads passwords only from Secrets. Move it to a passwordSecret");
-        if (spec.PasswordSecret?.Name is { } secret)
+        if (name?.Length > MaxLabelLength)
+            throw new FormatException($"its name becomes a label, which has at most {MaxLabelLength} characters. Shorten it");
+        if (spec.PeerAddress is not { Length: > 0 } == spec.Interface is not { Length: > 0 } || spec is { Interface.Length: > 0, EbgpMultiHop: true })
+            throw new FormatException("it must have either a peerAddress, or an interface without ebgpMultiHop");
+        if (spec.PasswordSecret?.Name is { Length: > 0 } secret)
             warnings.Add($"peer {name}: copy the Secret {secret} to fabric-system, and add it to the chart's bgp.passwordSecrets");
-        if ((spec.SourceAddress ?? spec.RouterID) is not null)
+        if (spec.SourceAddress is { Length: > 0 } || spec.RouterID is { Length: > 0 })
             warnings.Add($"peer {name}: sourceAddress and routerID are not converted, because Fabric takes both from the node");
+        // Until 0.14 a session carries both families unless disableMP is set. Later versions have dualStackAddressFamily instead.
+        var isDualStack = spec.DualStackAddressFamily ?? spec is { DisableMP: false, PeerAddress: { } address } && advertised.Any(f => f != FamilyOf(address));
+        // The router sees localASN in place of myASN.
+        var localAsn = spec.LocalASN is > 0 ? spec.LocalASN : spec.MyASN is > 0 ? spec.MyASN : throw new FormatException("it has no myASN");
         return WithoutNulls(new JsonObject
         {
             ["nodeSelector"] = Selector(MetalLbConversion.AnyOf(spec.NodeSelectors ?? [], "nodeSelectors")),
-            ["address"] = spec.PeerAddress, ["interface"] = spec.Interface, ["port"] = spec.PeerPort,
-            ["peerASN"] = spec.DynamicASN == "internal" ? spec.MyASN : spec.PeerASN is 0 ? null : spec.PeerASN,
-            ["localASN"] = spec.MyASN ?? throw new FormatException("it has no myASN"),
-            ["ebgpMultihop"] = spec.EbgpMultiHop ? 255L : null, ["holdTimeSeconds"] = spec.HoldTime is { } hold ? Seconds(hold) : null,
-            ["families"] = spec.DualStackAddressFamily ? new JsonArray("IPv4", "IPv6") : null,
-            ["passwordSecret"] = spec.PasswordSecret?.Name is { } named ? new JsonObject { ["name"] = named } : null,
+            ["address"] = spec.PeerAddress is "" ? null : spec.PeerAddress, ["interface"] = spec.Interface is "" ? null : spec.Interface,
+            ["port"] = spec.PeerPort is 0 ? null : spec.PeerPort,
+            ["peerASN"] = spec.DynamicASN == "internal" ? localAsn : spec.PeerASN is 0 ? null : spec.PeerASN, ["localASN"] = localAsn,
+            ["ebgpMultihop"] = spec.EbgpMultiHop ? 255L : null, ["holdTimeSeconds"] = HoldSeconds(name, spec),
+            ["families"] = isDualStack ? new JsonArray("IPv4", "IPv6") : null,
+            ["passwordSecret"] = spec.PasswordSecret?.Name is { Length: > 0 } named ? new JsonObject { ["name"] = named } : null,
             ["gracefulRestart"] = spec.EnableGracefulRestart ? new JsonObject() : null,
             ["bfd"] = spec.BfdProfile is { Length: > 0 } profile ? Bfd(profile) : null,
         });
+    }
+
+    /// <summary>Warns of what is wrong only with all converted peers together.</summary>
+    public void CheckTogether(IReadOnlyList<JsonObject> peers, IReadOnlySet<string> advertised)
+    {
+        var specs = peers.Select(peer => peer["spec"]!).ToList();
+        if (specs.Select(spec => (long)spec["localASN"]!).Distinct().Count() > 1)
+            warnings.Add("the peers have different local AS numbers. A node has only one, so their nodeSelectors must select different nodes");
+        foreach (var family in advertised.Where(family => specs.Count > 0
+            && specs.TrueForAll(spec => spec["families"] is null && spec["address"] is { } address && FamilyOf($"{address}") != family)))
+        {
+            warnings.Add($"no peer gets the pools' {family} addresses. If MetalLB sent them, as it did until 0.14, give a peer families: [IPv4, IPv6]");
+        }
     }
 
     /// <param name="pools">The names of the converted pools that it selects.</param>
@@ -62,17 +88,36 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
     private static JsonObject WithoutNulls(JsonObject spec) =>
         new(spec.Where(field => field.Value is not null).Select(field => KeyValuePair.Create(field.Key, field.Value?.DeepClone())));
 
-    private static long Seconds(string duration) => Duration().Match(duration) is { Success: true, Length: > 0, Groups: var parts }
-        ? ((string[])["h", "m", "s"]).Aggregate(0L, (sum, unit) => sum * 60 + long.Parse($"0{parts[unit].Value}", CultureInfo.InvariantCulture))
-        : throw new FormatException($"its holdTime '{duration}' is not in whole seconds, such as 1m30s");
+    private static long? Seconds(string field, string? duration) => duration is null or "" ? null
+        : Duration().Match(duration) is { Success: true, Groups: var parts }
+            ? ((string[])["h", "m", "s"]).Aggregate(0L, (sum, unit) => sum * 60 + long.Parse($"0{parts[unit].Value}", CultureInfo.InvariantCulture))
+        : throw new FormatException($"its {field} '{duration}' is not in whole seconds, such as 1m30s");
 
-    private JsonObject Bfd(string name) => objects["BFDProfile"].FirstOrDefault(profile => profile.Metadata?.Name == name) is not { Spec: var spec }
-        ? throw new FormatException($"its BFDProfile {name} is not in the input")
-        : new JsonObject
+    /// <summary>Both programs take the keepalive time as a third of the hold time, if only one is given.</summary>
+    private long? HoldSeconds(string? peer, MetalLbSpec spec)
+    {
+        var (hold, keepalive) = (Seconds("holdTime", spec.HoldTime), Seconds("keepaliveTime", spec.KeepaliveTime));
+        if (hold == 0)
+            warnings.Add($"peer {peer}: holdTime 0s is not converted, because Fabric's sessions always have a hold time");
+        if (hold > 0 && keepalive > 0 && keepalive != hold / 3)
+            warnings.Add($"peer {peer}: keepaliveTime becomes {hold / 3}s, a third of the holdTime");
+        return (hold > 0 ? hold : keepalive > 0 ? 3 * keepalive : null) switch
         {
-            ["intervalMilliseconds"] = Math.Max(spec?.ReceiveInterval ?? DefaultInterval, spec?.TransmitInterval ?? DefaultInterval),
-            ["multiplier"] = spec?.DetectMultiplier ?? DefaultMultiplier,
+            < 3 or > ushort.MaxValue => throw new FormatException($"its hold time is not from 3s to {ushort.MaxValue}s"),
+            var seconds => seconds,
         };
+    }
+
+    private JsonObject Bfd(string name)
+    {
+        var spec = (objects["BFDProfile"].FirstOrDefault(profile => profile.Metadata?.Name == name)
+            ?? throw new FormatException($"its BFDProfile {name} is not in the input")).Spec;
+        var (receive, transmit) = (spec?.ReceiveInterval ?? DefaultInterval, spec?.TransmitInterval ?? DefaultInterval);
+        var differing = $"BFDProfile {name}: receiveInterval and transmitInterval both become {Math.Max(receive, transmit)} ms";
+        if (receive != transmit && !warnings.Contains(differing))
+            warnings.Add(differing);
+        return new JsonObject { ["intervalMilliseconds"] = Math.Max(receive, transmit), ["multiplier"] = spec?.DetectMultiplier ?? DefaultMultiplier };
+    }
 
     /// <summary>An advertisement has communities as text, and a Community object has names for them.</summary>
     private JsonNode Community(JsonElement entry)

@@ -8,11 +8,11 @@ namespace Fabric.Cli;
 /// <summary>
 /// Turns MetalLB's objects into Fabric's. A pool is left out rather than made available to more Services or nodes.
 /// </summary>
-internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
+internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 {
     private readonly ILookup<string?, MetalLbObject> _objects = input.Select(Read).OfType<MetalLbObject>().ToLookup(o => o.Kind);
 
-    public List<string> Warnings { get; } = [];
+    public List<string> Warnings { get; } = [.. input.SelectMany(MetalLbFields.Unread)];
 
     /// <summary>Why objects are left out.</summary>
     public List<string> Errors { get; } = [];
@@ -29,7 +29,10 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
             JsonSerializer.SerializeToNode(new AddressPoolObject(new ObjectMeta(), SpecOf(pool)), AddressPoolObject.Resource.Json)!["spec"]!.DeepClone());
         var converted = _objects["IPAddressPool"].Where(pool => pools.Exists(made => $"{made["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
         var bgp = new MetalLbBgp(_objects, Warnings);
-        var peers = Convert("BGPPeer", "peer", "BGPPeer", bgp.Peer);
+        var families = converted.Where(pool => Advertisements("BGPAdvertisement", pool).Count > 0).SelectMany(pool => pool.Spec?.Addresses ?? [])
+            .Select(MetalLbBgp.FamilyOf).ToHashSet();
+        var peers = Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.Peer(peer, families));
+        bgp.CheckTogether(peers, families);
         peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
         return
         [
@@ -125,8 +128,7 @@ internal sealed class MetalLbConversion(IEnumerable<JsonElement> input)
 
     private static MetalLbObject? Read(JsonElement o)
     {
-        if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind)
-            || $"{kind}" is not ("IPAddressPool" or "L2Advertisement" or "BGPAdvertisement" or "BGPPeer" or "BFDProfile" or "Community" or "Namespace"))
+        if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind) || $"{kind}" != "Namespace" && !MetalLbFields.IsRead($"{kind}"))
             return null;
         try
         {

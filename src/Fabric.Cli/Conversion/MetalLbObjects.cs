@@ -19,7 +19,8 @@ internal sealed record MetalLbSpec(
     int? AggregationLengthV6 = null, long? MyASN = null, long? PeerASN = null, string? DynamicASN = null, string? PeerAddress = null, string? Interface = null,
     long? PeerPort = null, string? HoldTime = null, string? SourceAddress = null, string? RouterID = null, string? Password = null,
     MetalLbMetadata? PasswordSecret = null, string? BfdProfile = null, bool EbgpMultiHop = false, bool EnableGracefulRestart = false,
-    bool DualStackAddressFamily = false, string? Vrf = null, long? ReceiveInterval = null, long? TransmitInterval = null, long? DetectMultiplier = null);
+    bool? DualStackAddressFamily = null, string? Vrf = null, long? ReceiveInterval = null, long? TransmitInterval = null, long? DetectMultiplier = null,
+    long? LocalASN = null, string? KeepaliveTime = null, bool? DisableMP = null);
 
 /// <param name="Priority">The lowest is used first, and 0 last.</param>
 internal sealed record ServiceAllocation(int Priority = 0, ImmutableArray<string>? Namespaces = null, ImmutableArray<ObjectSelector>? NamespaceSelectors = null,

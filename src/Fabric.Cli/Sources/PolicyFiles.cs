@@ -23,9 +23,9 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
             var place = file == "-" ? "standard input" : file;
             try
             {
-                reading.Add(place, file == "-" ? await Console.In.ReadToEndAsync(cancellationToken) : await File.ReadAllTextAsync(file, cancellationToken));
+                reading.Add(place, await YamlObjects.ReadTextAsync(file, cancellationToken));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
             {
                 reading.Wrong.Add($"-f {file}: {e.Message}");
             }

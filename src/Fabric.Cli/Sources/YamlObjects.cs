@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.Kubernetes;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
@@ -9,25 +10,11 @@ namespace Fabric.Cli;
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
 internal static class YamlObjects
 {
-    private const int MostBytes = 32 * 1024 * 1024;
-    private const int Deepest = 60;
-
     /// <returns>Each object, and the number of its document, from 1 on.</returns>
     /// <exception cref="FormatException">It is no YAML, or a document is no object; the message says where.</exception>
     public static IEnumerable<(int Document, JsonElement Object)> Read(string text)
     {
-        var yaml = new YamlStream();
-        try
-        {
-            using var reader = new StringReader(text);
-            yaml.Load(reader);
-        }
-        catch (YamlException e)
-        {
-            throw new FormatException(
-                string.Create(CultureInfo.InvariantCulture, $"line {e.Start.Line}, column {e.Start.Column}: {e.InnerException?.Message ?? e.Message}"), e);
-        }
-        foreach (var (index, document) in yaml.Documents.Index())
+        foreach (var (index, document) in YamlInput.Load(text).Index())
         {
             if (document.RootNode is YamlScalarNode { Value: null or "" })
                 continue;
@@ -35,12 +22,17 @@ internal static class YamlObjects
                 throw At(document.RootNode, "a document must be an object with apiVersion, kind and metadata");
             var output = new ArrayBufferWriter<byte>();
             using (var writer = new Utf8JsonWriter(output))
-                Write(writer, document.RootNode, 0);
+                Write(writer, document.RootNode);
             using var json = JsonDocument.Parse(output.WrittenMemory);
             foreach (var o in ObjectsIn(json.RootElement.Clone()))
                 yield return (index + 1, o);
         }
     }
+
+    /// <param name="file">A path, or <c>-</c> for standard input.</param>
+    /// <exception cref="FormatException">It is too long.</exception>
+    public static Task<string> ReadTextAsync(string file, CancellationToken cancellationToken) =>
+        Task.Run(() => file == "-" ? YamlInput.Read(Console.In) : YamlInput.ReadFile(file), cancellationToken).WaitAsync(cancellationToken);
 
     private static IEnumerable<JsonElement> ObjectsIn(JsonElement o) =>
         o.TryGetProperty("kind", out var kind) && kind.ValueKind == JsonValueKind.String && kind.GetString()!.EndsWith("List", StringComparison.Ordinal)
@@ -48,11 +40,11 @@ internal static class YamlObjects
             ? items.EnumerateArray()
             : [o];
 
-    // An alias is written out at each place, so a few lines could become more than the memory holds, or never end.
-    private static void Write(Utf8JsonWriter writer, YamlNode node, int depth)
+    // An alias is written out at each place, so a few lines could become more than the memory holds.
+    private static void Write(Utf8JsonWriter writer, YamlNode node)
     {
-        if (depth > Deepest || writer.BytesCommitted + writer.BytesPending > MostBytes)
-            throw At(node, "the document is too large, or nested too deeply");
+        if (writer.BytesCommitted + writer.BytesPending > YamlInput.MaxLength)
+            throw At(node, "the document is too large when its aliases are written out");
         switch (node)
         {
             case YamlMappingNode mapping:
@@ -60,14 +52,14 @@ internal static class YamlObjects
                 foreach (var (key, value) in mapping.Children)
                 {
                     writer.WritePropertyName((key as YamlScalarNode)?.Value ?? throw At(key, "a field's name must be text"));
-                    Write(writer, value, depth + 1);
+                    Write(writer, value);
                 }
                 writer.WriteEndObject();
                 break;
             case YamlSequenceNode sequence:
                 writer.WriteStartArray();
                 foreach (var item in sequence.Children)
-                    Write(writer, item, depth + 1);
+                    Write(writer, item);
                 writer.WriteEndArray();
                 break;
             default:

@@ -44,7 +44,7 @@ internal static class KubernetesConfiguration
                 all.AppendData(SHA256.HashData(File.Exists(file) ? File.ReadAllBytes(file) : []));
             return Convert.ToHexString(all.GetHashAndReset());
         }
-        catch (Exception e) when (e is YamlException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
             throw Unusable(place, e);
         }
@@ -58,13 +58,7 @@ internal static class KubernetesConfiguration
         .SelectMany(node => Files.Select(key => Text(node, key)).OfType<string>())
         .Select(file => Beside(kubeconfig, file)).Distinct().Order(StringComparer.Ordinal);
 
-    private static IList<YamlDocument> Load(string kubeconfig)
-    {
-        var yaml = new YamlStream();
-        using (var text = File.OpenText(kubeconfig))
-            yaml.Load(text);
-        return yaml.Documents;
-    }
+    private static IList<YamlDocument> Load(string kubeconfig) => YamlInput.Load(YamlInput.ReadFile(kubeconfig));
 
     /// <summary>A kubeconfig names files by absolute paths, or by such as begin in its own folder.</summary>
     private static string Beside(string kubeconfig, string file) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(kubeconfig))!, file);
@@ -73,6 +67,8 @@ internal static class KubernetesConfiguration
     {
         if (!File.Exists(file))
             throw new FileNotFoundException("there is no such kubeconfig file");
+        // The package reads it without limits.
+        Load(file);
         var config = KubernetesClientConfiguration.LoadKubeConfig(new FileInfo(file), useRelativePaths: true);
         // The package's model lacks tokenFile. If there is one, it takes precedence over the token, as in client-go.
         if (TokenFileOf(file, context ?? config.CurrentContext) is not { } named)

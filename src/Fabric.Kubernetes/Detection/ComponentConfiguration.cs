@@ -1,4 +1,3 @@
-using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
 namespace Fabric.Kubernetes;
@@ -15,13 +14,11 @@ internal sealed class ComponentConfiguration(string source, YamlNode root)
     {
         try
         {
-            var (map, yaml) = (await api.GetAsync(ConfigMapObject.Resource, "kube-system", name, cancellationToken), new YamlStream());
-            yaml.Load(new StringReader(map.Data?.GetValueOrDefault(key) ?? ""));
-            return yaml.Documents is [var document, ..] ? new ComponentConfiguration($"ConfigMap kube-system/{name}", document.RootNode) : null;
+            var map = await api.GetAsync(ConfigMapObject.Resource, "kube-system", name, cancellationToken);
+            return YamlInput.Load(map.Data?.GetValueOrDefault(key) ?? "") is [var document, ..]
+                ? new ComponentConfiguration($"ConfigMap kube-system/{name}", document.RootNode) : null;
         }
-        // YamlDotNet reports some syntax errors and duplicate keys by the last two.
-        catch (Exception e) when (e is KubernetesException { Fault: ApiFault.NotFound or ApiFault.Forbidden }
-            or YamlException or InvalidOperationException or ArgumentException)
+        catch (Exception e) when (e is KubernetesException { Fault: ApiFault.NotFound or ApiFault.Forbidden } or FormatException)
         {
             return null;
         }

@@ -1,4 +1,4 @@
-using YamlDotNet.Core;
+using Fabric.Kubernetes;
 using YamlDotNet.RepresentationModel;
 
 namespace Fabric.Node.Options;
@@ -11,12 +11,10 @@ public static class YamlOptions
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         try
         {
-            using var reader = new StreamReader(path);
-            var stream = new YamlStream();
-            stream.Load(reader);
-            if (stream.Documents.Count == 0)
+            var documents = YamlInput.Load(YamlInput.ReadFile(path));
+            if (documents.Count == 0)
                 return values;
-            if (stream.Documents[0].RootNode is not YamlMappingNode root)
+            if (documents[0].RootNode is not YamlMappingNode root)
             {
                 errors.Add($"{path}: the file must be a mapping of option names to values");
                 return values;
@@ -36,9 +34,9 @@ public static class YamlOptions
                     values[key.ToString()] = text;
             }
         }
-        catch (YamlException e)
+        catch (FormatException e)
         {
-            errors.Add($"{path}, line {e.Start.Line}: {e.InnerException?.Message ?? e.Message}");
+            errors.Add($"{path}, {e.Message}");
         }
         catch (IOException e)
         {

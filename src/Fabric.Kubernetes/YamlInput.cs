@@ -1,0 +1,103 @@
+using System.Globalization;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
+using YamlDotNet.RepresentationModel;
+
+namespace Fabric.Kubernetes;
+
+/// <summary>The one way to read YAML. The library recurses, is slow on deep nesting, and lets a few aliases stand for any number of nodes.</summary>
+public static class YamlInput
+{
+    public const int MaxLength = 32 * 1024 * 1024, MaxDepth = 60;
+
+    /// <summary>With each alias counted as what it stands for.</summary>
+    private const long MaxNodes = 4_000_000;
+
+    /// <exception cref="FormatException">The text is not YAML, or exceeds a limit. The message has the line.</exception>
+    public static IList<YamlDocument> Load(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        if (text.Length > MaxLength)
+            throw TooLong();
+        try
+        {
+            var stream = new YamlStream();
+            stream.Load(new LimitedParser(new Parser(new StringReader(text))));
+            return stream.Documents;
+        }
+        catch (YamlException e)
+        {
+            throw new FormatException(
+                string.Create(CultureInfo.InvariantCulture, $"line {e.Start.Line}, column {e.Start.Column}: {e.InnerException?.Message ?? e.Message}"), e);
+        }
+        // YamlDotNet reports some syntax errors and duplicate keys by these.
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
+        {
+            throw new FormatException($"it is not valid YAML: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Reads a text for <see cref="Load"/>, and stops at the limit, because a device or a pipe may never end.</summary>
+    /// <exception cref="FormatException">It is too long.</exception>
+    public static string Read(TextReader reader)
+    {
+        ArgumentNullException.ThrowIfNull(reader);
+        var (text, buffer) = (new System.Text.StringBuilder(), new char[16 * 1024]);
+        for (int count; (count = reader.Read(buffer)) > 0;)
+        {
+            if (text.Append(buffer, 0, count).Length > MaxLength)
+                throw TooLong();
+        }
+        return text.ToString();
+    }
+
+    /// <inheritdoc cref="Read"/>
+    public static string ReadFile(string path)
+    {
+        using var reader = File.OpenText(path);
+        return Read(reader);
+    }
+
+    private static FormatException TooLong() => new($"it is longer than {MaxLength >> 20} MiB: split it");
+
+    private sealed class LimitedParser(IParser parser) : IParser
+    {
+        private readonly Dictionary<AnchorName, (long Nodes, int Height)> _anchors = [];
+        private readonly Stack<(AnchorName Anchor, long NodesBefore, int Deepest)> _open = [];
+        private long _nodes;
+        private int _deepest;
+
+        public ParsingEvent? Current => parser.Current;
+
+        public bool MoveNext()
+        {
+            if (!parser.MoveNext())
+                return false;
+            switch (parser.Current)
+            {
+                case NodeEvent { NestingIncrease: > 0 } start:
+                    _open.Push((start.Anchor, _nodes++, _deepest));
+                    _deepest = _open.Count;
+                    _anchors.Remove(start.Anchor);
+                    break;
+                case SequenceEnd or MappingEnd:
+                    var (anchor, before, deepest) = _open.Pop();
+                    _anchors[anchor] = (_nodes - before, _deepest - _open.Count);
+                    _deepest = Math.Max(_deepest, deepest);
+                    break;
+                case Scalar scalar:
+                    _anchors[scalar.Anchor] = (1, 0);
+                    _nodes++;
+                    break;
+                case AnchorAlias alias:
+                    var (nodes, height) = _anchors.TryGetValue(alias.Value, out var known) ? known
+                        : throw new YamlException(alias.Start, alias.End, $"the alias {alias.Value} must come after the end of its anchor");
+                    (_nodes, _deepest) = (_nodes + nodes, Math.Max(_deepest, _open.Count + height));
+                    break;
+            }
+            return _deepest > MaxDepth ? throw new YamlException(Current!.Start, Current.End, $"it is nested more than {MaxDepth} levels deep")
+                : _nodes > MaxNodes ? throw new YamlException(Current!.Start, Current.End, "it is too large when its aliases are written out")
+                : true;
+        }
+    }
+}
