@@ -71,6 +71,12 @@ groups:
         annotations:
           summary: "Another program has changed the flows on {{ $labels.instance }}."
           runbook_url: docs/operate/troubleshooting.md#the-log-reports-repairs-or-drift
+      - alert: FabricFlowExportLoss
+        expr: increase(fabric_flow_export_records_total{result!="sent"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Flow records of {{ $labels.instance }} have not reached {{ $labels.destination }}."
+          runbook_url: docs/guides/flow-records.md#export
       - alert: FabricPodAddressesLow
         expr: sum without (state) (fabric_pool_addresses{state="used"}) / sum without (state) (fabric_pool_addresses) > 0.9
         for: 15m

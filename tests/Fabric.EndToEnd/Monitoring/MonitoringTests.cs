@@ -59,6 +59,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await WithPoliciesAsync();
         LeaveAnAddressUnannounced();
 
+        await RefuseFlowRecordsAsync();
         lab.First.Ovs.Ofctl("-O", "OpenFlow15", "add-flow", EndToEndNode.BridgeName, "table=110,priority=999,ip,nw_dst=192.0.2.1,actions=drop");
         MustFire("FabricFlowDrift");
         await AppendUnknownEventAsync();
@@ -93,6 +94,15 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
             pods.ForEach(pod => pod.Dispose());
         }
         MustBeQuiet();
+    }
+
+    /// <summary>The metrics port is no collector, so it answers with a status that must not be retried.</summary>
+    private async Task RefuseFlowRecordsAsync()
+    {
+        lab.First.Options["flow-export"] = $"http://127.0.0.1:{LabPrometheus.MetricsPort}";
+        await lab.First.CrashAndRestartAsync();
+        using Pod one = await lab.First.AddPodAsync(), other = await lab.First.AddPodAsync();
+        MustFire("FabricFlowExportLoss", meanwhile: () => one.Pings(other.Address));
     }
 
     private async Task BreakNodesAsync()

@@ -81,7 +81,7 @@ public sealed class FlowExportTests : IDisposable
         using var sink = new OtlpSink(FlowExportTarget.Parse(collector.Address).Url, A);
         TrafficRecord[] batch = [.. Enumerable.Repeat(Record(Direct with { Ingress = Denial }), ExportQueue.BatchSize)];
 
-        Assert.Contains("503", (await Assert.ThrowsAsync<IOException>(() => sink.SendAsync(batch, default))).Message, StringComparison.Ordinal);
+        Assert.Contains("503", (await Assert.ThrowsAnyAsync<IOException>(() => sink.SendAsync(batch, default))).Message, StringComparison.Ordinal);
         status = 200;
         await sink.SendAsync(batch, default);
 
@@ -96,6 +96,33 @@ public sealed class FlowExportTests : IDisposable
             requests.Add($"{context.Request.Path} {context.Request.ContentType} {await body.ReadToEndAsync()}");
             context.Response.StatusCode = status;
         }
+    }
+
+    [Theory]
+    [InlineData(400, "", "3 refused: the collector answers with HTTP status 400")]
+    [InlineData(500, "0802120278790a", "3 refused: the collector answers with HTTP status 500: xy")]
+    [InlineData(200, "0a06080212027879", "2 refused: the collector has rejected some records: xy")]
+    [InlineData(200, "0a0412027879", "sent")]
+    [InlineData(200, "ffff", "sent")]
+    [InlineData(429, "", "again after 70 s")]
+    [InlineData(503, "", "again after 70 s")]
+    public async Task A_collectors_answer_means_what_OTLP_specifies(int status, string body, string expected)
+    {
+        await using var collector = await HttpSocket.ListenAsync(new IPEndPoint(IPAddress.Loopback, 0), context =>
+        {
+            (context.Response.StatusCode, context.Response.ContentType, context.Response.Headers.RetryAfter) = (status, "application/x-protobuf", "70");
+            return context.Response.Body.WriteAsync(Convert.FromHexString(body)).AsTask();
+        }, default);
+        using var sink = new OtlpSink(FlowExportTarget.Parse(collector.Address).Url, A);
+
+        var failure = await Xunit.Record.ExceptionAsync(() => sink.SendAsync([.. Enumerable.Repeat(Record(Direct), 3)], default));
+
+        Assert.Equal(expected, failure switch
+        {
+            RecordsRefusedException refused => $"{refused.Count} refused: {refused.Message}",
+            RetryAfterException retry => $"again after {retry.Delay.TotalSeconds} s",
+            _ => failure?.Message ?? "sent",
+        });
     }
 
     [Fact]

@@ -9,7 +9,19 @@ namespace Fabric.Node.Traffic.Export;
 internal interface IFlowSink : IDisposable
 {
     /// <exception cref="IOException">The records have not arrived; they are sent again.</exception>
+    /// <exception cref="RecordsRefusedException">The destination has refused some or all for good.</exception>
     Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken);
+}
+
+internal sealed class RecordsRefusedException(string message, long count) : Exception(message)
+{
+    public long Count => count;
+}
+
+/// <summary>The destination has asked for a pause before the records are sent again.</summary>
+internal sealed class RetryAfterException(string message, TimeSpan delay) : IOException(message)
+{
+    public TimeSpan Delay => delay;
 }
 
 /// <summary>Holds records until their destination takes them. If it is full, it drops new records and counts them. Any thread.</summary>
@@ -21,13 +33,15 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
     public const int BatchSize = 500;
 
     private readonly Channel<TrafficRecord> _queue = Channel.CreateBounded<TrafficRecord>(Capacity);
-    private long _sent, _dropped;
+    private long _sent, _dropped, _refused;
 
     public string Name => target.Name;
 
     public long Sent => Interlocked.Read(ref _sent);
 
     public long Dropped => Interlocked.Read(ref _dropped);
+
+    public long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>Why the last batch has not arrived; null if it has.</summary>
     public string? Fault { get; private set; }
@@ -51,12 +65,23 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
                 backoff.Reset();
                 Fault = null;
             }
+            catch (RecordsRefusedException e)
+            {
+                if (Fault != e.Message)
+                    log.Warn($"{e.Count} flow records for {Name} are lost: {e.Message}");
+                Interlocked.Add(ref _sent, batch.Count - e.Count);
+                Interlocked.Add(ref _refused, e.Count);
+                batch.Clear();
+                backoff.Reset();
+                Fault = e.Message;
+            }
             catch (IOException e)
             {
                 if (Fault is null)
                     log.Warn($"flow records can't be exported to {Name}, and are queued: {e.Message}");
                 Fault = e.Message;
-                await Task.Delay(backoff.Next(), time, cancellationToken);
+                await Task.Delay(backoff.Next() is var next && e is RetryAfterException asked && asked.Delay > next
+                    ? asked.Delay : next, time, cancellationToken);
             }
         }
     }

@@ -23,11 +23,13 @@ internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPa
 
     public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
     {
-        var records = metrics.Counter("fabric_flow_export_records_total", "Flow records that were sent, or dropped from a full queue.", "destination", "result");
+        var records = metrics.Counter("fabric_flow_export_records_total",
+            "Flow records that were sent, dropped from a full queue, or refused by the destination.", "destination", "result");
         foreach (var same in queues.GroupBy(queue => queue.Name))
         {
             records.WithLabels(same.Key, "sent").IncTo(same.Sum(queue => queue.Sent));
             records.WithLabels(same.Key, "dropped").IncTo(same.Sum(queue => queue.Dropped));
+            records.WithLabels(same.Key, "refused").IncTo(same.Sum(queue => queue.Refused));
         }
         return Task.CompletedTask;
     }

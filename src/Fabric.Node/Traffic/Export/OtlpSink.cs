@@ -9,7 +9,7 @@ namespace Fabric.Node.Traffic.Export;
 /// <summary>Sends each record as an OpenTelemetry log record, by OTLP over HTTP. <c>OTEL_EXPORTER_OTLP_HEADERS</c> adds credentials.</summary>
 internal sealed class OtlpSink : IFlowSink
 {
-    private readonly Outcome _outcome = new();
+    private readonly OtlpOutcome _outcome = new();
     private readonly BatchLogRecordExportProcessor _processor;
     private readonly ILoggerFactory _factory;
     private readonly ILogger _logger;
@@ -34,7 +34,7 @@ internal sealed class OtlpSink : IFlowSink
 
     public async Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken)
     {
-        _outcome.Fault = "the collector did not answer";
+        _outcome.Begin(records.Count);
         foreach (var record in records)
         {
             var text = $"{record.Flow.Source} -> {record.Flow.Target} {record.Flow.PortName} {Names.Of(record.Flow.Verdict)}";
@@ -42,8 +42,8 @@ internal sealed class OtlpSink : IFlowSink
                 default, AttributesOf(record), null, (_, _) => text);
         }
         await Task.Run(() => _processor.ForceFlush(), cancellationToken).WaitAsync(cancellationToken);
-        if (_outcome.Fault is { } fault)
-            throw new IOException(fault);
+        if (_outcome.Failure is { } failure)
+            throw failure;
     }
 
     public void Dispose()
@@ -75,29 +75,5 @@ internal sealed class OtlpSink : IFlowSink
             ($"{side}.address", end.Address.ToString()), ($"{side}.k8s.namespace.name", end.Namespace), ($"{side}.k8s.pod.name", end.Pod),
             ($"{side}.k8s.workload.name", end.Workload), ($"{side}.k8s.node.name", end.Node?.Value),
         ];
-    }
-
-    /// <summary>Sees the result of the exporter's request, which the SDK tells no caller.</summary>
-    private sealed class Outcome() : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
-    {
-        public volatile string? Fault;
-
-        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            SendAsync(request, cancellationToken).GetAwaiter().GetResult();
-
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            try
-            {
-                var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-                Fault = response.IsSuccessStatusCode ? null : $"the collector answers with HTTP status {(int)response.StatusCode}";
-                return response;
-            }
-            catch (HttpRequestException e)
-            {
-                Fault = e.Message;
-                throw;
-            }
-        }
     }
 }
