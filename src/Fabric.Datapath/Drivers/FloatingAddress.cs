@@ -6,6 +6,9 @@ namespace Fabric.Datapath.Drivers;
 /// <summary>What a floating address looks like in the kernel. Whoever reads the machine's own addresses leaves such ones out.</summary>
 public static class FloatingAddress
 {
+    /// <summary>The bit of the packet mark that a connection's first packet to such an address has while destination NAT is applied.</summary>
+    public const uint PacketMark = 0x0040_0000;
+
     /// <summary>
     /// The metric for a route to the address's subnet. There is no such route, so the kernel only keeps the number. <c>ip address</c> prints it as 64177.
     /// </summary>

@@ -9,7 +9,8 @@ namespace Fabric.Datapath.Drivers;
 /// </summary>
 /// <remarks>
 /// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own
-/// destination: the first translation of a connection stands, and it reaches the machine itself.
+/// destination: the first translation of a connection stands, and it reaches the machine itself. A connection to a Service's port must get as far as
+/// kube-proxy, so it carries <see cref="FloatingAddress.PacketMark"/> through the NAT chains, which portmap is configured to leave alone.
 /// </remarks>
 internal sealed class FloatingGuard : IDisposable
 {
@@ -21,6 +22,9 @@ internal sealed class FloatingGuard : IDisposable
 
     /// <summary>Just behind conntrack, at -200, and so before the NAT chains of Fabric, kube-proxy and other plugins.</summary>
     private const int BeforeAllNat = -190;
+
+    /// <summary>The kernel runs all NAT chains of these hooks at -100.</summary>
+    private const int AfterAllNat = -90;
 
     private static readonly Dictionary<string, int> s_protocols = new(StringComparer.Ordinal) { ["TCP"] = 6, ["UDP"] = 17, ["SCTP"] = 132 };
 
@@ -78,6 +82,20 @@ internal sealed class FloatingGuard : IDisposable
                 chain other_ports {
                     ip daddr @filtered4 ip daddr . meta l4proto . th dport != @open4 dnat ip to ip daddr
                     ip6 daddr @filtered6 ip6 daddr . meta l4proto . th dport != @open6 dnat ip6 to ip6 daddr
+                    ip daddr @held4 meta mark set meta mark | {{FloatingAddress.PacketMark}}
+                    ip6 daddr @held6 meta mark set meta mark | {{FloatingAddress.PacketMark}}
+                }
+                chain unmark {
+                    ct original ip daddr @held4 meta mark set meta mark & {{~FloatingAddress.PacketMark}}
+                    ct original ip6 daddr @held6 meta mark set meta mark & {{~FloatingAddress.PacketMark}}
+                }
+                chain after_prerouting {
+                    type filter hook prerouting priority {{AfterAllNat}}; policy accept;
+                    meta mark & {{FloatingAddress.PacketMark}} != 0 jump unmark
+                }
+                chain after_output {
+                    type filter hook output priority {{AfterAllNat}}; policy accept;
+                    meta mark & {{FloatingAddress.PacketMark}} != 0 jump unmark
                 }
                 chain prerouting {
                     type nat hook prerouting priority {{BeforeAllNat}}; policy accept;

@@ -15,7 +15,7 @@ namespace Fabric.Node.Install;
 /// </remarks>
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
-    CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, AgentLog log)
+    CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, AgentLog log, bool hasIptables = false)
     : IAgentPart, IFactSource
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
@@ -24,7 +24,8 @@ public sealed class CniInstaller(
 
     private static readonly TimeSpan RetryEvery = TimeSpan.FromSeconds(10);
 
-    private readonly ConflistReconciler? _list = wanted.Configuration is { } path ? new ConflistReconciler(path, wanted.BinDir, socket, time, log) : null;
+    private readonly ConflistReconciler? _list =
+        wanted.Configuration is { } path ? new ConflistReconciler(path, wanted.BinDir, socket, time, log) { HasIptables = hasIptables } : null;
 
     private bool _isConfigured;
     private string? _fault;

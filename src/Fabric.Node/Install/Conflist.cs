@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Datapath.Drivers;
 using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Install;
@@ -64,12 +65,14 @@ public static class Conflist
     /// <param name="portmap">The versions that the host's portmap speaks, at least one of them Fabric's; empty to leave it out.</param>
     /// <param name="there">The list that is there, of which everything stays that Fabric has not written; null if there is none.</param>
     /// <param name="others">The versions that each of the others' plugins speaks, as far as that is known.</param>
+    /// <param name="hasIptables">Whether the host has that program.</param>
     /// <remarks>
     /// A runtime calls every plugin of the list with one version: with the highest of <c>cniVersions</c> that it knows itself, or, if it does not know
     /// that key, with <c>cniVersion</c>. From 1.1.0 on it also asks for STATUS. portmap serves hostPort where it is installed, because pods that it has
     /// served end with it; elsewhere Fabric's plugin does.
     /// </remarks>
-    public static JsonObject Of(string socket, ImmutableArray<string> portmap, JsonObject? there, IEnumerable<ImmutableArray<string>> others)
+    public static JsonObject Of(
+        string socket, ImmutableArray<string> portmap, JsonObject? there, IEnumerable<ImmutableArray<string>> others, bool hasIptables = false)
     {
         var plugins = there is null ? [] : PluginsOf(there).ToList();
         var place = plugins.FindIndex(p => TypeOf(p) == Plugin);
@@ -78,7 +81,7 @@ public static class Conflist
         var hasPortmap = before.Concat(after).Any(p => TypeOf(p) == Portmap);
         var fabric = OwnEntry(place < 0 ? null : plugins[place], socket, servesHostPorts: portmap.IsEmpty && !hasPortmap,
             shapesIngress: !before.Concat(after).Any(ShapesIngress));
-        JsonObject[] own = portmap.IsEmpty || hasPortmap ? [fabric] : [fabric, OwnPortmap()];
+        JsonObject[] own = portmap.IsEmpty || hasPortmap ? [fabric] : [fabric, OwnPortmap(hasIptables)];
         var versions = Versions;
         foreach (var spoken in portmap.IsEmpty ? others : others.Prepend(portmap))
             versions = [.. versions.Where(v => spoken.Contains(v))];
@@ -151,9 +154,17 @@ public static class Conflist
         && ((plugin[Capabilities] as JsonObject)?[Bandwidth]?.GetValueKind() == JsonValueKind.True || $"{plugin["ingressRate"]}" is not ("" or "0"));
 
     /// <summary>Whether Fabric has written a plugin. A portmap with settings of its own is somebody else's.</summary>
-    private static bool IsOwn(JsonNode plugin) => TypeOf(plugin) == Plugin || JsonNode.DeepEquals(plugin, OwnPortmap());
+    private static bool IsOwn(JsonNode plugin) => TypeOf(plugin) == Plugin
+        || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: true)) || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: false));
 
-    private static JsonObject OwnPortmap() => new() { ["type"] = Portmap, [Capabilities] = new JsonObject { [HostPorts] = true } };
+    /// <summary>The conditions keep host ports off virtual IPs. Their syntax chooses portmap's backend, so only a host with iptables gets them.</summary>
+    private static JsonObject OwnPortmap(bool hasIptables)
+    {
+        var entry = new JsonObject { ["type"] = Portmap, [Capabilities] = new JsonObject { [HostPorts] = true } };
+        foreach (var family in hasIptables ? (string[])["V4", "V6"] : [])
+            entry[$"conditions{family}"] = new JsonArray("-m", "mark", "--mark", $"0x0/0x{FloatingAddress.PacketMark:x}");
+        return entry;
+    }
 
     private static IEnumerable<JsonNode> PluginsOf(JsonObject list) => list["plugins"]!.AsArray().Select(p => p!);
 

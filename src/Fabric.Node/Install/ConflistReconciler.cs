@@ -19,6 +19,8 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
 
     public string Path => path;
 
+    public bool HasIptables { get; init; }
+
     /// <summary>What the content that <see cref="ChangedAsync"/> gave last replaces or restores in the file.</summary>
     public ImmutableArray<string> Overruled { get; private set; } = [];
 
@@ -35,7 +37,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
             others.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));
         // Plugins take their time to answer. What others have added to the list meanwhile stays too.
         var there = Read();
-        var list = Conflist.Of(socket, portmap, there, others.Where(v => !v.IsEmpty));
+        var list = Conflist.Of(socket, portmap, there, others.Where(v => !v.IsEmpty), HasIptables);
         Overruled = there is null ? [] : [.. Conflist.Overruled(there, list)];
         ReplacesDamaged = there is null && File.Exists(path);
         return there is not null && JsonNode.DeepEquals(there, list) ? null : Conflist.Encode(list);

@@ -17,7 +17,7 @@ internal static class InstallationFeature
         {
             var state = s.GetRequiredService<StateDirectory>().Path;
             return new CniInstaller(wanted, new InstalledFiles(state), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
-                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
+                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), new RuntimeLinks(state).HasIptables())
             {
                 Paths = HostPaths.Read(state),
                 ChosenNetwork = new RuntimeLinks(state).ChosenNetwork,

@@ -15,6 +15,8 @@ public sealed class RuntimeLinks(string stateDir)
     private static readonly string[] PluginDirectories =
         ["/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni", "/var/lib/rancher/k3s/data/cni", "/var/lib/rancher/k3s/data/current/bin"];
 
+    private static readonly string[] IptablesPaths = ["/usr/sbin/iptables", "/sbin/iptables", "/usr/bin/iptables"];
+
     private string Folder => Path.Combine(stateDir, "runtime");
 
     /// <summary>The link to the plugin directory.</summary>
@@ -40,6 +42,12 @@ public sealed class RuntimeLinks(string stateDir)
         return !Directory.Exists(Folder) && CrioConfiguration.Runs(host) ? CrioConfiguration.Read(host).Network : "";
     }
 
+    /// <summary>An empty file that stands for <see cref="HasIptables()"/>.</summary>
+    private string Iptables => Path.Combine(Folder, "iptables");
+
+    /// <summary>Whether the host has iptables for portmap to call. An agent outside of a container looks itself.</summary>
+    public bool HasIptables() => Directory.Exists(Folder) ? File.Exists(Iptables) : HasIptables(new HostTree(""));
+
     /// <summary>Copies of needed plugins that the runtime's own directory lacks, for the agent to install.</summary>
     public string Plugins => Path.Combine(Folder, "plugins");
 
@@ -57,6 +65,10 @@ public sealed class RuntimeLinks(string stateDir)
         Point(Conf, found.ConfDir);
         HostPaths.Note(this, mounts, directories);
         AtomicFile.Ensure(Network, Encoding.UTF8.GetBytes(found.Network), AtomicFile.Readable);
+        if (HasIptables(host))
+            AtomicFile.Ensure(Iptables, [], AtomicFile.Readable);
+        else
+            File.Delete(Iptables);
         Copy(RuntimeDirectories.Portmap, found.BinDir, host, report);
     }
 
@@ -71,6 +83,8 @@ public sealed class RuntimeLinks(string stateDir)
             report($"{plugin} is missing in {binDir}; the agent puts the one of {other} there");
         }
     }
+
+    private static bool HasIptables(HostTree host) => IptablesPaths.Any(path => host.Find(path) is not null);
 
     private static void Point(string link, string target)
     {
