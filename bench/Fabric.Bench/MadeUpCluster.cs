@@ -65,7 +65,7 @@ internal sealed class MadeUpCluster(int nodes, int podsOfNode, long events)
         return PolicyReader.Read(new NetworkPolicyObject(new ObjectMeta("db", ns), spec.RootElement.Clone()));
     }
 
-    /// <summary>Writes <c>FOLDER/NODE/journal.db</c>, and beside each the record of its pods' connections.</summary>
+    /// <summary>Writes <c>FOLDER/NODE/journal.db</c>, and beside each the node's flow records.</summary>
     /// <returns>How many events there are.</returns>
     public async Task<long> WriteAsync(string folder)
     {
@@ -79,7 +79,7 @@ internal sealed class MadeUpCluster(int nodes, int podsOfNode, long events)
             if (Interlocked.Increment(ref done) % 20 == 0)
                 Results.Progress($"{done} nodes");
         });
-        MadeUpConnections.Write(written);
+        MadeUpFlowRecords.Write(written);
         return written.Sum(n => n.Events);
     }
 

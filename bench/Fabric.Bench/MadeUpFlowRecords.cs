@@ -1,42 +1,43 @@
-using System.Text.Json;
 using Fabric.History;
 using Fabric.Messages;
 
 namespace Fabric.Bench;
 
-/// <summary>Flow records for the connections of a <see cref="MadeUpCluster"/>. Each connection has traffic in one minute of every hour.</summary>
+/// <summary>The flow records of a <see cref="MadeUpCluster"/>, beside each node's journal. Each pair of pods has traffic in one minute of every hour.</summary>
 internal static class MadeUpFlowRecords
 {
-    /// <summary>Writes a folder for each journal, with a link to it and the node's records.</summary>
-    /// <returns>The links.</returns>
-    public static string[] Write(string[] journals, string into)
+    private const int OfPod = 2;
+
+    private static readonly (string From, string To, ushort Port)[] s_talks =
+        [("web", "api", 8080), ("api", "db", 5432), ("api", "cache", 6379), ("worker", "db", 5432)];
+
+    public static void Write(IReadOnlyList<MadeUpNode> nodes)
     {
-        var nodes = journals.Select(journal => JsonSerializer.Deserialize(
-            File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(journal)!, "connections")), AdminJson.Default.ConnectionsAnswer)!).ToArray();
-        var pods = nodes.SelectMany(node => node.Pods.Select(pod => (Pod: pod, node.Node))).ToLookup(p => p.Pod.Addresses[0]);
-        return [.. nodes.Zip(journals).AsParallel().Select(node => WriteNode(node.First, node.Second))];
-
-        string WriteNode(ConnectionsAnswer node, string journal)
+        var (end, random) = (MadeUpCluster.Start.AddDays(1), new Random(1));
+        var applications = nodes.SelectMany(node => node.Pods.Select(pod => (Pod: pod, Node: node.Name))).ToLookup(p => (p.Pod.Ref.Namespace, p.Pod.App));
+        var byNode = (
+            from talk in s_talks
+            from ns in MadeUpCluster.Namespaces
+            let servers = applications[(ns, talk.To)].ToArray()
+            where servers.Length > 0
+            from client in applications[(ns, talk.From)]
+            from server in random.GetItems(servers, OfPod)
+            let flow = new TrafficFlow(EndOf(client.Pod, client.Node), EndOf(server.Pod, server.Node), PolicyPort.Tcp, talk.Port)
+            from node in new[] { client.Node, server.Node }.Distinct()
+            select (Node: node, Flow: flow, First: new[] { client.Pod.From, server.Pod.From }.Max(),
+                Last: new[] { client.Pod.Until, server.Pod.Until, end }.Min()))
+            .ToLookup(seen => seen.Node);
+        Parallel.ForEach(nodes, node =>
         {
-            var link = Path.Combine(Directory.CreateDirectory(Path.Combine(into, node.Node.Value)).FullName, "journal.db");
-            File.CreateSymbolicLink(link, Path.GetFullPath(journal));
-            using var writer = TrafficWriter.Open(TrafficFile.Beside(link));
-            writer.Write(node.Connections.SelectMany(connection => RecordsOf(node.Node, connection)), [], node.At);
-            return link;
-        }
-
-        IEnumerable<TrafficRecord> RecordsOf(NodeName node, SeenConnection seen)
-        {
-            var flow = new TrafficFlow(EndOf(seen.Source, seen.First), EndOf(seen.Target, seen.First), seen.Protocol, seen.Port);
-            for (var at = seen.First; at < seen.Last; at = at.AddHours(1))
-                yield return new TrafficRecord(at, at, node, 1, flow, new TrafficCounts(3, 1, 40, 6000, 30, 90_000));
-        }
-
-        TrafficEnd EndOf(IpAddress address, DateTimeOffset at)
-        {
-            var (pod, node) = pods[address].Where(p => p.Pod.First <= at).MaxBy(p => p.Pod.First);
-            var app = pod.Labels["app"];
-            return new TrafficEnd(address, TrafficEndKind.Pod, node) { Namespace = pod.Namespace, Pod = pod.Name, Workload = app, Labels = $"app={app}" };
-        }
+            using var writer = TrafficWriter.Open(Path.Combine(node.Folder, TrafficFile.Name));
+            writer.Write(
+                from seen in byNode[node.Name]
+                from hour in Enumerable.Range(0, Math.Max(0, (int)Math.Ceiling((seen.Last - seen.First).TotalHours)))
+                let at = seen.First.AddHours(hour)
+                select new TrafficRecord(at, at, node.Name, 1, seen.Flow, new TrafficCounts(3, 1, 40, 6000, 30, 90_000)), [], end);
+        });
     }
+
+    private static TrafficEnd EndOf(MadeUpPod pod, NodeName node) =>
+        new(pod.Address, TrafficEndKind.Pod, node) { Namespace = pod.Ref.Namespace, Pod = pod.Ref.Name, Workload = pod.App, Labels = $"app={pod.App}" };
 }

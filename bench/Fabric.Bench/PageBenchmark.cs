@@ -44,9 +44,7 @@ internal static class PageBenchmark
             if (folder is null)
                 await cluster.WriteAsync(folder = made.CreateSubdirectory("journals").FullName);
             string[] journals = [.. Directory.GetFiles(folder, "journal.db", SearchOption.AllDirectories).Order(StringComparer.Ordinal)];
-            await MeasureAsync(results, journals, rounds, "");
-            Results.Progress("page: writing flow records");
-            await MeasureAsync(results, MadeUpFlowRecords.Write(journals, made.CreateSubdirectory("records").FullName), rounds, "with flow records: ");
+            await MeasureAsync(results, journals, rounds);
         }
         finally
         {
@@ -54,7 +52,7 @@ internal static class PageBenchmark
         }
     }
 
-    private static async Task MeasureAsync(Results results, string[] journals, int rounds, string variant)
+    private static async Task MeasureAsync(Results results, string[] journals, int rounds)
     {
         var (starts, pictures, wholes, drags) = (new Samples(), new Samples(), new Samples(), new Samples());
         var worked = new Samples();
@@ -79,14 +77,14 @@ internal static class PageBenchmark
             window = Math.Max(window, Renderers());
             server = Math.Max(server, Resident(command.Pid));
         }
-        results.Add(new ResultRow($"{variant}fabric ui, until it prints the link", "ms", starts.Median.TotalMilliseconds, null, null, "", null));
-        results.Add(new ResultRow($"{variant}the link is opened, until timeline and nodes are there", "ms", pictures.Median.TotalMilliseconds, null, null, "", 2000));
-        results.Add(new ResultRow($"{variant}the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", 2000));
-        results.Add(new ResultRow($"{variant}processor time of fabric ui, until then", "ms", worked.Median.TotalMilliseconds, null, null, "", null));
-        results.Add(new ResultRow($"{variant}the timeline is dragged, until all has followed", "ms",
+        results.Add(new ResultRow("fabric ui, until it prints the link", "ms", starts.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow("the link is opened, until timeline and nodes are there", "ms", pictures.Median.TotalMilliseconds, null, null, "", 2000));
+        results.Add(new ResultRow("the link is opened, until all pods are there", "ms", wholes.Median.TotalMilliseconds, null, null, "", 2000));
+        results.Add(new ResultRow("processor time of fabric ui, until then", "ms", worked.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow("the timeline is dragged, until all has followed", "ms",
             drags.Median.TotalMilliseconds, drags.P99.TotalMilliseconds, null, "", 500));
-        results.Add(new ResultRow($"{variant}memory of the browser's window", "MB", window / 1e6, null, null, "", 300));
-        results.Add(new ResultRow($"{variant}memory of fabric ui", "MB", server / 1e6, null, null, "", 400));
+        results.Add(new ResultRow("memory of the browser's window", "MB", window / 1e6, null, null, "", 300));
+        results.Add(new ResultRow("memory of fabric ui", "MB", server / 1e6, null, null, "", 400));
     }
 
     /// <summary>Drags to several moments of the day, as a person with a mouse does.</summary>

@@ -32,4 +32,28 @@ public sealed class BundleRedactorTests
         Assert.Equal($"{node["metadata"]!["name"]} can't reach {node["status"]!["addresses"]![1]!["address"]}.\n", text);
         Assert.StartsWith("node-", text, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task A_marker_in_any_value_or_chosen_key_of_an_object_or_in_a_log_is_replaced()
+    {
+        using var bundle = new SupportBundle();
+        var (objects, log) = (Path.Combine(bundle.ClusterFolder, "objects.json"), Path.Combine(bundle.ClusterFolder, "agent.log"));
+        await File.WriteAllTextAsync(objects, """
+            {"items": [
+              {"kind": "NetworkPolicy", "metadata": {"name": "allow-zqx", "namespace": "zqx", "labels": {"zqxkey": "web", "zqx.example/team": "zqx"}},
+               "spec": {"podSelector": {"matchLabels": {"app": "web"}, "matchExpressions": [{"key": "zqx", "operator": "NotIn", "values": ["web"]}]},
+                        "ingress": [{"ports": [{"port": "zqx-http", "protocol": "TCP"}]}]}},
+              {"kind": "Service", "metadata": {"name": "s"}, "spec": {"selector": {"zqxapp": "web"}, "type": "ClusterIP", "futureField": ["a zqx b"]}},
+              {"kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"zqx": "server: https://zqx.example:6443"}}
+            ]}
+            """);
+        await File.WriteAllTextAsync(log, "the set 'pods app=zqx' has no members\n");
+
+        await new BundleRedactor(bundle, Redaction.WithKey("key")).RunAsync(CancellationToken.None);
+
+        var (json, text) = (await File.ReadAllTextAsync(objects), await File.ReadAllTextAsync(log));
+        Assert.DoesNotMatch("zqx|web", json + text);
+        Assert.All(["\"NotIn\"", "\"ClusterIP\"", "\"TCP\"", "\"futureField\""], kept => Assert.Contains(kept, json, StringComparison.Ordinal));
+        Assert.Matches("^the set 'pods app=name-[0-9a-f]+' has no members", text);
+    }
 }

@@ -12,7 +12,7 @@ public sealed partial class NamespaceTests
         ["Fabric.Node"] =
         [
             "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Connections",
-            "Policies", "Services", "Egress", "Routing", "Bgp", "Encryption", "Traffic", "Install", "Checks", "Agent",
+            "Traffic", "Policies", "Services", "Egress", "Routing", "Bgp", "Encryption", "Install", "Checks", "Agent",
         ],
     };
 

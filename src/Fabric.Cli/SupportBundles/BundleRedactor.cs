@@ -16,6 +16,9 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     /// <summary>Fields with free text, or with a name as part of a longer one, which no pseudonym would match.</summary>
     private static readonly string[] s_dropped = ["annotations", "images", "generateName", "providerID"];
 
+    /// <summary>Fields whose members are labels.</summary>
+    private static readonly string[] s_labels = ["labels", "matchLabels", "nodeSelector", "selector"];
+
     private static readonly JsonSerializerOptions s_indented = new() { WriteIndented = true };
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -23,8 +26,8 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         // Journals first: they have the names of deleted pods, which logs still mention.
         foreach (var journal in bundle.NodeFolders.Select(folder => Path.Combine(folder, SupportBundle.JournalFile)).Where(File.Exists))
             await RedactJournalAsync(journal, cancellationToken);
-        string[] files =
-            [.. Directory.GetFiles(bundle.Root, "*", SearchOption.AllDirectories).Where(file => Path.GetFileName(file) != SupportBundle.JournalFile)];
+        string[] files = [.. Directory.GetFiles(bundle.Root, "*", SearchOption.AllDirectories)
+            .Where(file => Path.GetFileName(file) is not (SupportBundle.JournalFile or TrafficFile.Name))];
         // Host names first, so that a node that is named like its host gets the node's pseudonym.
         foreach (var file in files.Where(file => Path.GetDirectoryName(file) == bundle.ClusterFolder))
             LearnHostNames(ReadJson(file));
@@ -32,6 +35,8 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
             Learn(file);
         foreach (var folder in bundle.NodeFolders)
             redaction.Learn("node", Path.GetFileName(folder));
+        foreach (var records in bundle.NodeFolders.Select(folder => Path.Combine(folder, TrafficFile.Name)).Where(File.Exists))
+            RedactFlowRecords(records);
         foreach (var file in files)
         {
             var redacted = Path.Combine(bundle.Scratch, "redacted");
@@ -61,6 +66,22 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
             bundle.WriteMissing();
         }
         Directory.Delete(folder, recursive: true);
+    }
+
+    private void RedactFlowRecords(string records)
+    {
+        var plain = Path.Combine(bundle.Scratch, TrafficFile.Name);
+        File.Move(records, plain);
+        try
+        {
+            TrafficCopy.Write(plain, records, DateTimeOffset.UnixEpoch, redaction);
+        }
+        catch (JournalException e)
+        {
+            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(records))!, $"its flow records can't be redacted, and are left out: {e.Message}");
+            bundle.WriteMissing();
+        }
+        TrafficFile.Delete(plain);
     }
 
     private void Learn(string file)
@@ -94,17 +115,35 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     }
 
     /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact.</summary>
-    private JsonNode? Redact(JsonNode? node) => node switch
+    /// <param name="field">The field that has the node, or the list that it is in.</param>
+    private JsonNode? Redact(JsonNode? node, string field = "") => node switch
     {
-        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key)).Select(m => KeyValuePair.Create(m.Key, Redact(m.Value)))),
-        JsonArray items => new JsonArray([.. items.Select(Redact)]),
+        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key)).Select(m => KeyValuePair.Create(RedactKey(m.Key, field),
+            s_labels.Contains(field) && m.Value is JsonValue label ? RedactLabel(m.Key, $"{label}")
+            : m is { Key: "values", Value: JsonArray values } && members["key"] is JsonValue key
+                ? new JsonArray([.. values.Select(value => RedactLabel($"{key}", $"{value}"))])
+            : Redact(m.Value, m.Key)))),
+        JsonArray items => new JsonArray([.. items.Select(item => Redact(item, field))]),
         JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
         _ => node?.DeepClone(),
     };
 
+    /// <summary>A plain word is a field of the API, except where users choose the keys.</summary>
+    private string RedactKey(string key, string field) =>
+        key.All(char.IsAsciiLetter) && field != "data" && !s_labels.Contains(field) ? key : redaction.RedactIdentifier(key);
+
+    /// <summary>Some labels repeat the name of an object, and must still match it.</summary>
+    private JsonNode RedactLabel(string key, string value) => key switch
+    {
+        "kubernetes.io/metadata.name" => redaction.Learn("ns", value),
+        "kubernetes.io/service-name" => redaction.Learn("service", value),
+        "kubernetes.io/hostname" => redaction.Redact(value),
+        _ => redaction.RedactLabel(value),
+    };
+
     private static JsonNode? ReadJson(string file)
     {
-        if (Path.GetExtension(file) != ".json" && Path.GetFileName(file) != SupportBundle.ConnectionsFile)
+        if (Path.GetExtension(file) != ".json")
             return null;
         try
         {

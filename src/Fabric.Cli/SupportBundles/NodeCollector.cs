@@ -26,9 +26,8 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
                 cancellationToken);
             bridge = (await history.StateAsync((EventBound?)null, cancellationToken)).State.Bridge.Configured?.Bridge ?? bridge;
         });
-        if (Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, SupportBundle.ConnectionsFile) is var recorded && File.Exists(recorded))
-            await TryAsync(SupportBundle.ConnectionsFile, async file =>
-                await File.WriteAllBytesAsync(file, await File.ReadAllBytesAsync(recorded, cancellationToken), cancellationToken));
+        if (TrafficFile.Beside(journal) is var records && File.Exists(records))
+            await TryAsync(TrafficFile.Name, file => Task.Run(() => TrafficCopy.Write(records, file, since, redaction: null), cancellationToken));
         using var agent = new AgentClient(adminSocket);
         foreach (var path in (string[])[AdminPaths.Status, AdminPaths.Members, AdminPaths.Actors])
             await TryAsync($"{Path.GetFileName(path)}.json", file => agent.DownloadAsync(path, file, cancellationToken));

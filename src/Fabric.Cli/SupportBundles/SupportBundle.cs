@@ -9,7 +9,7 @@ namespace Fabric.Cli;
 /// <summary>A support bundle's files in a temporary folder: <c>cluster/FILE</c> and <c>nodes/NAME/FILE</c>. The bundle is a gzipped tar of it.</summary>
 internal sealed class SupportBundle : IDisposable
 {
-    public const string JournalFile = "journal" + JournalBundle.Extension, ConnectionsFile = "connections", MissingFile = "missing.txt";
+    public const string JournalFile = "journal" + JournalBundle.Extension, MissingFile = "missing.txt";
 
     private const string Top = "fabric-support";
 
@@ -114,13 +114,13 @@ internal sealed class SupportBundle : IDisposable
         }
     }
 
-    /// <summary>Unpacks each node's journal, with its recorded connections beside it.</summary>
+    /// <summary>Unpacks each node's journal, with its flow records beside it.</summary>
     /// <returns>The journals' paths.</returns>
     /// <exception cref="HistoryException">The archive is damaged, or has no journal.</exception>
     public static async Task<string[]> UnpackJournalsAsync(string archive, string folder, CancellationToken cancellationToken)
     {
         var folders = new Dictionary<string, string>();
-        await ExtractAsync(archive, (node, name) => name is not (JournalFile or ConnectionsFile) ? null
+        await ExtractAsync(archive, (node, name) => name is not (JournalFile or TrafficFile.Name) ? null
             : folders.TryGetValue(node, out var known) ? known
             : folders[node] = Path.Combine(folder, $"{folders.Count}"), cancellationToken);
         var journals = await Task.WhenAll(folders.Values.Where(own => File.Exists(Path.Combine(own, JournalFile)))

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -51,6 +52,27 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
         }
         return answers.Count > 0 ? Of(answers, silent, query.Filter)
             : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {silent[0].Node}: {silent[0].Error}");
+    }
+
+    /// <summary>Reads the files of flow records beside journals. A node without one is left out.</summary>
+    public static ClusterTraffic Read(IEnumerable<(NodeName Node, string Journal)> nodes, TrafficQuery query, CancellationToken cancellationToken)
+    {
+        var (answers, silent) = (new List<TrafficAnswer>(), new List<SilentNode>());
+        foreach (var beside in nodes.GroupBy(n => TrafficFile.Beside(n.Journal), n => n.Node).Where(file => File.Exists(file.Key)))
+        {
+            try
+            {
+                if (beside.Count() == 1)
+                    answers.Add(TrafficReader.Read(beside.Key, beside.First(), query, cancellationToken));
+                else
+                    silent.AddRange(beside.Select(node => new SilentNode(node, $"{beside.Key} is beside several journals: give each node a folder")));
+            }
+            catch (JournalException e)
+            {
+                silent.Add(new SilentNode(beside.First(), e.Message));
+            }
+        }
+        return Of(answers, silent, query.Filter);
     }
 
     /// <summary>Sentences on what the records lack.</summary>

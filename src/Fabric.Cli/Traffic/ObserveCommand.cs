@@ -20,6 +20,12 @@ internal sealed class ObserveCommand(CommonOptions common)
     private readonly Option<bool> _why = new("--why") { Description = "Show the events that led to the verdict of the newest matching record" };
     private readonly Option<int?> _limit = new("--limit") { Description = $"The most rows to show. Default: {DefaultRows} in a table, all in JSON", HelpName = "N" };
 
+    private readonly Option<string[]> _journals = new("--journal")
+    {
+        Description = $"Read a support bundle, or the {TrafficFile.Name} beside a journal; give one for each node. Without --since, it shows all records",
+        HelpName = "PATH",
+    };
+
     private readonly Option<string?>[] _filter =
     [
         new("--namespace", "-n") { Description = "Only flows from or to this namespace", HelpName = "NAME" },
@@ -34,14 +40,14 @@ internal sealed class ObserveCommand(CommonOptions common)
     public static string[] Examples { get; } =
     [
         "fabric observe -n shop", "fabric observe --since 1h --top workloads", "fabric observe --since 7d --pod shop/db-0 --verdict denied --why",
-        "fabric observe --since 10m --service shop/web -o json | jq .flow.target.pod",
+        "fabric observe --since 10m --service shop/web -o json | jq .flow.target.pod", "fabric observe --journal incident.tar.gz --verdict denied",
     ];
 
     public Command Make()
     {
         var command = new Command("observe",
             $"Shows the cluster's connections and their verdicts, live or summed over a time range. Exit code {ExitCode.Unreachable}: a node did not answer.");
-        foreach (var option in (Option[])[_since, _until, .. _filter, _top, _why, _limit])
+        foreach (var option in (Option[])[_since, _until, .. _filter, _top, _why, _limit, _journals])
             command.Add(option);
         _top.AcceptOnlyFromAmong("workloads", "pods", "namespaces", "nodes");
         command.SetAction(RunAsync);
@@ -69,15 +75,18 @@ internal sealed class ObserveCommand(CommonOptions common)
             throw new CommandException(ExitCode.Usage, $"--limit {parsed.GetValue(_limit)} must be at least 1");
         NodeName? node = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        if (since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
+        var files = parsed.GetValue(_journals) ?? [];
+        if (files.Length == 0 && since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
         {
             await FollowAsync(parsed, (from, token) => ClusterTraffic.AskAsync(agent, node, new TrafficQuery(from, null, filter), token), cancellationToken);
             return ExitCode.Ok;
         }
-        var query = new TrafficQuery(since ?? (until ?? DateTimeOffset.UtcNow).AddHours(-1), until, filter);
-        var traffic = await ClusterTraffic.AskAsync(agent, node, query, cancellationToken);
+        var query = new TrafficQuery(since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1)), until, filter);
+        using var offline = new OfflineTraffic();
+        await offline.OpenAsync(files, cancellationToken);
+        var traffic = files.Length > 0 ? offline.Read(node, query, cancellationToken) : await ClusterTraffic.AskAsync(agent, node, query, cancellationToken);
         if (parsed.GetValue(_why))
-            return await ExplainAsync(parsed, traffic, cancellationToken);
+            return await ExplainAsync(parsed, traffic, [.. offline.Journals], cancellationToken);
         await using (var output = FabricCommand.Buffered())
             Write(parsed, traffic, output);
         await WarnAsync(traffic);
@@ -124,7 +133,8 @@ internal sealed class ObserveCommand(CommonOptions common)
         }
     }
 
-    private async Task<int> ExplainAsync(ParseResult parsed, ClusterTraffic traffic, CancellationToken cancellationToken)
+    /// <param name="journals">Empty: those of the agents.</param>
+    private async Task<int> ExplainAsync(ParseResult parsed, ClusterTraffic traffic, string[] journals, CancellationToken cancellationToken)
     {
         await WarnAsync(traffic);
         var record = traffic.Records.LastOrDefault()
@@ -133,11 +143,13 @@ internal sealed class ObserveCommand(CommonOptions common)
         {
             await using var output = FabricCommand.Buffered();
             output.Write($"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n\n");
+            if (TrafficWords.MasqueradedAs(record.Flow) is { } address)
+                output.Write($"A node has masqueraded this client, so the target's policies see it as {address}.\n\n");
         }
         // Its pods may be gone, so name the nodes that had them.
         var nodes = new[] { record.Flow.Source.Node, record.Flow.Target.Node, record.Node }.OfType<NodeName>().Distinct().ToArray();
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        var journals = await FetchedJournals.FetchAsync(agent, nodes, null, cancellationToken);
+        journals = journals.Length > 0 ? journals : await FetchedJournals.FetchAsync(agent, nodes, null, cancellationToken);
         return await FabricCommand.InvokeAsync(
             [.. TrafficWords.Why(record), "-o", parsed.GetValue(common.Output)!, .. journals.SelectMany(path => new[] { "--journal", path })], null);
     }

@@ -14,34 +14,48 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     private const string NamespaceLabel = "kubernetes.io/metadata.name";
 
     /// <param name="isAudited">Whether the policies begin in audit mode.</param>
-    public static PolicySuggestion Of(IEnumerable<TrafficRecord> records, string ns, bool isAudited)
+    /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
+    /// <param name="gateways">The addresses with which nodes masquerade the clients of Services.</param>
+    public static PolicySuggestion Of(
+        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<SeenPod> pods, IReadOnlyCollection<IpAddress> gateways)
     {
         var notes = new SortedSet<string>(StringComparer.Ordinal);
+        var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);
         var sides = new List<Side>();
-        foreach (var flow in records.Select(r => r.Flow).Where(flow => flow.Verdict != TrafficVerdict.Denied).Distinct())
+        foreach (var side in records.Select(r => r.Flow).Distinct().SelectMany(flow => SidesOf(flow, gateways)).Where(side => side.Pod.Namespace == ns))
         {
-            // Policies see a masqueraded client as its node.
-            var client = flow.TranslatedSource is { } translated ? new TrafficEnd(translated, TrafficEndKind.External) : flow.Source;
-            Side[] both = [new(flow.Source, flow.Target, PolicyDirection.Egress, flow), new(flow.Target, client, PolicyDirection.Ingress, flow)];
-            foreach (var side in both)
-            {
-                if (side.Pod.Namespace != ns)
-                    continue;
-                if (flow.Network is { } network)
-                    notes.Add($"traffic on the virtual network {network} is left out: it needs a MultiNetworkPolicy");
-                else if (side.Pod.Labels is null)
-                    notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by");
-                else
-                    sides.Add(side);
-            }
+            if (side.Flow.Verdict == TrafficVerdict.Denied)
+                notes.Add($"denied traffic is left out. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
+            else if (side.Flow.Network is { } network)
+                notes.Add($"traffic on the virtual network {network} is left out: it needs a MultiNetworkPolicy");
+            else if (!side.Flow.HasEndpoint)
+                notes.Add($"connections of {side.Pod.WorkloadName} to the Service {side.Flow.Service} that reached no endpoint are left out");
+            else if (selectors.LabelsOf(side.Pod) is not { } labels)
+                notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by, or only ones that change between its pods");
+            else
+                sides.Add(side with { Pod = side.Pod with { Labels = labels }, Peer = side.Peer with { Labels = selectors.LabelsOf(side.Peer) } });
         }
         var names = new HashSet<string>(StringComparer.Ordinal);
         ImmutableArray<JsonObject> policies =
         [
             .. sides.GroupBy(s => s.Pod.Labels!).OrderBy(workload => workload.Key, StringComparer.Ordinal)
-                .Select(workload => Policy(NameOf(workload, names), ns, workload, isAudited, notes)),
+                .Select(workload => Policy(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
         ];
         return new PolicySuggestion(policies, [.. notes]);
+    }
+
+    public static string AuditCommand(string ns) => $"kubectl annotate namespace {ns} {Fabric.Policy.PolicyReader.Audit}=true";
+
+    /// <summary>Policies see a masqueraded client as the node that it came through, and next time that may be any node.</summary>
+    private static IEnumerable<Side> SidesOf(TrafficFlow flow, IReadOnlyCollection<IpAddress> gateways)
+    {
+        yield return new Side(flow.Source, flow.Target, PolicyDirection.Egress, flow);
+        var seen = flow.TranslatedSource ?? flow.Source.Address;
+        var isMasqueraded = flow.TranslatedSource is not null || gateways.Contains(seen);
+        if (flow.TranslatedSource is not null || !isMasqueraded)
+            yield return new Side(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
+        foreach (var gateway in isMasqueraded ? gateways.Where(address => address.IsV6 == seen.IsV6).Append(seen).Distinct() : [])
+            yield return new Side(flow.Target, new TrafficEnd(gateway, TrafficEndKind.External), PolicyDirection.Ingress, flow, IsMasqueraded: true);
     }
 
     private static string NameOf(IEnumerable<Side> workload, HashSet<string> taken)
@@ -51,28 +65,31 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         return Enumerable.Range(1, int.MaxValue - 1).Select(n => n == 1 ? name : $"{name}-{n}").First(taken.Add);
     }
 
-    private static JsonObject Policy(string name, string ns, IGrouping<string, Side> workload, bool isAudited, SortedSet<string> notes)
+    private static JsonObject Policy(
+        string name, string ns, IGrouping<string, Side> workload, bool isAudited, WorkloadSelectors selectors, SortedSet<string> notes)
     {
         var metadata = new JsonObject { ["name"] = name, ["namespace"] = ns };
         if (isAudited)
             metadata["annotations"] = new JsonObject { [Fabric.Policy.PolicyReader.Audit] = "true" };
-        var spec = new JsonObject { ["podSelector"] = Selector(workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
+        var spec = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
         // A pod and its own node always reach each other, and so does a pod reach itself.
         var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null) && s.Peer != s.Pod);
         foreach (var direction in needed.GroupBy(s => s.Direction).OrderBy(d => d.Key))
-            spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, note => notes.Add($"{name}: {note}"))]);
+            spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
         return new JsonObject { ["apiVersion"] = "networking.k8s.io/v1", ["kind"] = "NetworkPolicy", ["metadata"] = metadata, ["spec"] = spec };
+
+        JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
     }
 
     /// <summary>One rule for each set of ports, with all peers that use exactly these.</summary>
-    private static IEnumerable<JsonObject> Rules(Side[] sides, string ns, Action<string> note)
+    private static IEnumerable<JsonObject> Rules(Side[] sides, string ns, Func<string, string, JsonObject> select, Action<string> note)
     {
         var portsOfPeers = sides.GroupBy(s => (s.Flow.Protocol, s.Flow.Port))
             .SelectMany(port => PeersOf([.. port], note).Select(peer => (Peer: peer, Port: port.Key))).GroupBy(p => p.Peer, p => p.Port)
             .Select(peer => (Peer: peer.Key, Ports: peer.Any(p => p.Port == 0) ? [] : peer.Order().ToArray()));
         foreach (var rule in portsOfPeers.GroupBy(p => string.Join(' ', p.Ports)).OrderBy(rule => rule.Key, StringComparer.Ordinal))
         {
-            var peers = rule.Select(p => p.Peer).OrderBy(peer => $"{peer}", StringComparer.Ordinal).Select(peer => peer.ToJson(ns));
+            var peers = rule.Select(p => p.Peer).OrderBy(peer => $"{peer}", StringComparer.Ordinal).Select(peer => peer.ToJson(ns, select));
             var json = new JsonObject { [sides[0].Direction == PolicyDirection.Ingress ? "from" : "to"] = new JsonArray([.. peers]) };
             if (rule.First().Ports is { Length: > 0 } ports)
                 json["ports"] = new JsonArray([.. ports.Select(p => new JsonObject { ["protocol"] = ProtocolOf(p.Protocol), ["port"] = (int)p.Port })]);
@@ -89,37 +106,40 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             if (pod.Namespace is null)
                 note($"the name of the pod at {pod.Address} is not known, so it is not allowed");
             else if (pod.Labels is null)
-                note($"{pod.WorkloadName} has no label, so its whole namespace is allowed");
+                note($"{pod.WorkloadName} has no lasting label, so its whole namespace is allowed");
         }
         var pods = sides.Select(s => s.Peer).Where(end => end.Namespace is not null).Select(end => new Peer(end.Namespace, end.Labels, null));
         var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
         var isOpen = addresses.Length > MaxAddresses || addresses.Any(address => address.Bits == 0);
-        if (isOpen)
+        if (sides.Any(side => side.IsMasqueraded))
+        {
+            note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
+                + (isOpen ? "all addresses" : "today's nodes, and must be extended for a new one")
+                + ". With externalTrafficPolicy: Local, a policy can name the clients");
+        }
+        else if (isOpen)
+        {
             note($"{sides[0].Flow.PortName} is open to all addresses, because more than {MaxAddresses} used it");
+        }
         return pods.Concat(addresses.Select(address => new Peer(null, null, new Cidr(address, isOpen ? 0 : address.Width)))).Distinct();
     }
 
     private static string ProtocolOf(byte protocol) => protocol switch { PolicyPort.Tcp => "TCP", PolicyPort.Udp => "UDP", _ => "SCTP" };
 
-    private static JsonObject Selector(string labels) => new()
-    {
-        ["matchLabels"] = new JsonObject(labels.Split(',').Select(label => label.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], (JsonNode?)pair[^1]))),
-    };
-
     /// <summary>A flow as one of its pods sees it.</summary>
-    private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow);
+    private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);
 
     private sealed record Peer(string? Namespace, string? Labels, Cidr? Block)
     {
-        public JsonObject ToJson(string ownNamespace)
+        public JsonObject ToJson(string ownNamespace, Func<string, string, JsonObject> select)
         {
             if (Block is { } block)
                 return new JsonObject { ["ipBlock"] = new JsonObject { ["cidr"] = $"{block}" } };
             var json = new JsonObject();
             if (Namespace != ownNamespace || Labels is null)
-                json["namespaceSelector"] = Selector($"{NamespaceLabel}={Namespace}");
+                json["namespaceSelector"] = WorkloadSelectors.MatchLabels($"{NamespaceLabel}={Namespace}");
             if (Labels is not null)
-                json["podSelector"] = Selector(Labels);
+                json["podSelector"] = select(Namespace!, Labels);
             return json;
         }
     }

@@ -38,14 +38,38 @@ internal sealed class SuggestCommand(CommonOptions common)
             { Limit = TrafficQuery.MaxLimit };
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         var traffic = await ClusterTraffic.AskAsync(agent, null, query, cancellationToken);
-        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit));
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
+        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), await PodsAsync(agent, members, cancellationToken),
+            [.. members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1))]);
         await ObserveCommand.WarnAsync(traffic);
         foreach (var note in suggestion.Notes)
             await Console.Error.WriteLineAsync($"fabric: {note}");
         if (suggestion.Policies.IsEmpty)
-            throw new CommandException(ExitCode.Wrong, $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
+        {
+            throw new CommandException(ExitCode.Wrong, traffic.Records.Any(record => record.Flow.Verdict == TrafficVerdict.Denied)
+                ? $"policies deny the traffic of namespace {ns}: run its workloads in audit mode, and then this command again"
+                : $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
+        }
         await using var output = FabricCommand.Buffered();
         output.Write(ManifestText.Of(suggestion.Policies, common.IsJson(parsed)));
         return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
+    }
+
+    /// <summary>The last day's pods. An agent that follows no policies does not know them, and the flow records then have to do.</summary>
+    private static async Task<List<SeenPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
+    {
+        var (path, json, pods) = ($"{AdminPaths.Connections}?most=0", AdminJson.Default.ConnectionsAnswer, new List<SeenPod>());
+        var others = NodeQuestion.AskEach(agent, NodeQuestion.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
+        try
+        {
+            pods.AddRange((await agent.GetAsync(path, json, cancellationToken)).Answer.Pods);
+        }
+        catch (CommandException e)
+        {
+            await Console.Error.WriteLineAsync($"fabric: the selectors are compared only with pods that had traffic: {e.Message}");
+        }
+        foreach (var other in others)
+            pods.AddRange(await other.Answer is (_, { } answer, _) ? answer.Pods : []);
+        return pods;
     }
 }

@@ -19,7 +19,7 @@ internal static class TrafficView
                 Words.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.EgressIp?.ToString(), f.Network?.Value,
                 r.Counts.TotalPackets == 0 ? null : TrafficWords.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
             ];
-            table.Add([Words.Time(r.Last, now), $"{f.Source}", $"{f.Target}", f.Service?.ToString(), PortOf(f), TrafficWords.Connections(r.Counts),
+            table.Add([Words.Time(r.Last, now), $"{f.Source}", TrafficWords.Target(f), f.Service?.ToString(), PortOf(f), TrafficWords.Connections(r.Counts),
                 TrafficWords.Bytes(r.Counts), .. details, TrafficWords.Verdict(f), f.Decisive?.Reason]);
         }
         table.Write(output, Terminal.Columns(isVerbose));
@@ -29,7 +29,7 @@ internal static class TrafficView
     public static string Line(TrafficRecord r, DateTimeOffset now) => string.Join("  ", new[]
     {
         Words.Time(r.Last, now), TrafficWords.Verdict(r.Flow).PadRight(7),
-        $"{r.Flow.Source} → {(r.Flow.Service is { } service ? $"Service {service} → " : "")}{r.Flow.Target} {PortOf(r.Flow)}",
+        $"{r.Flow.Source} → {(r.Flow.Service is { } service ? $"Service {service} → " : "")}{TrafficWords.Target(r.Flow)} {PortOf(r.Flow)}",
         r.Counts.Connections > 0 ? $"{r.Counts.Connections} new" : null, TrafficWords.Bytes(r.Counts), r.Flow.Decisive?.Reason,
     }.OfType<string>());
 

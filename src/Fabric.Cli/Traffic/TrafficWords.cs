@@ -24,12 +24,18 @@ internal static class TrafficWords
 
     public static string Verdict(TrafficFlow flow) => flow.Verdict == TrafficVerdict.Allowed ? "allowed" : Names.Of(flow.Verdict).ToUpperInvariant();
 
+    /// <summary>The address that the target's policies saw instead of the client's; null if they saw that, or if the client's own policies decided.</summary>
+    public static IpAddress? MasqueradedAs(TrafficFlow flow) =>
+        flow.Target.Kind == TrafficEndKind.Pod && flow.Egress is not { Verdict: not TrafficVerdict.Allowed } ? flow.TranslatedSource : null;
+
+    public static string Target(TrafficFlow flow) => flow.HasEndpoint ? $"{flow.Target}" : "no endpoint";
+
     /// <summary>Source and target as <c>fabric why</c> takes them.</summary>
     public static (string Source, string Target) Ends(TrafficFlow flow)
     {
         // Only addresses choose the family and the network.
         var isByAddress = flow.Source.Address.IsV6 || flow.Network is not null;
-        return (Of(flow.Source), Of(flow.Target));
+        return (MasqueradedAs(flow)?.ToString() ?? Of(flow.Source), Of(flow.Target));
 
         string Of(TrafficEnd end) => isByAddress || end.Pod is null ? $"{end.Address}" : $"{end}";
     }

@@ -35,17 +35,9 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
             .ToLookup(p => p.Pod, p => p.Address);
         return
         [
-            .. Blocks(state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
+            .. ServiceJudge.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
             .. rulings.SelectMany(r => PolicyFlows.OfRuling(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
         ];
-    }
-
-    /// <summary>The addresses of Services. <c>--service-cidr</c> may be wider than what the API says.</summary>
-    private IEnumerable<Cidr> Blocks(PolicyState policies)
-    {
-        var given = bridge.ServiceCidrs ?? [];
-        var real = policies.Sets.GetValueOrDefault(ServiceSets.Addresses, []);
-        return real.IsEmpty ? given : given.SelectMany(g => real.Select(r => r.Block).Where(g.Overlaps).Select(r => g.Contains(r) ? r : g)).Distinct();
     }
 
     /// <summary>The sets without the many members that have none of the endpoints; the same object as long as that is the same.</summary>

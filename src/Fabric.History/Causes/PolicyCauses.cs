@@ -58,7 +58,7 @@ internal sealed class PolicyCauses(NodeHistory history)
         }
         if (before.Policies.Pods.GetValueOrDefault(ruling.Pod.Key) is not { } pod)
             return false;
-        var earlier = new ServiceJudge(new PolicyJudge(before.Policies), before.Bridge.Configured?.Vteps ?? [])
+        var earlier = new ServiceJudge(new PolicyJudge(before.Policies), before.Bridge.Configured)
             .Judge(pod, ruling.Direction, ruling.Service ?? ruling.Connection);
         return earlier.Outcome == ruling.Outcome && ruling.Outcome switch
         {

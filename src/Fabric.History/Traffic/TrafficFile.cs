@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Fabric.Actors;
 
 namespace Fabric.History;
@@ -64,6 +66,12 @@ public static class TrafficFile
 
     internal static long Floor(long seconds, long width) => seconds - seconds % width;
 
+    /// <summary>The lowest bit lets a query put denied flows first without decoding them.</summary>
+    internal static long IdOf(ReadOnlySpan<byte> json, bool isAllowed) =>
+        BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(json)) << 1 | (isAllowed ? 0L : 1);
+
+    internal static bool HasPods(SqliteConnection connection) => connection.Query("SELECT count(*) FROM sqlite_schema WHERE name = 'pod'") > 0;
+
     private static void Prepare(SqliteConnection connection)
     {
         if (connection.Query("SELECT count(*) FROM sqlite_schema") == 0)
@@ -75,6 +83,8 @@ public static class TrafficFile
                 connection.Execute(statement);
             connection.Execute("COMMIT");
         }
+        // Earlier versions lack this table and ignore it, so the format is the same.
+        connection.Execute("CREATE TABLE IF NOT EXISTS pod(name TEXT PRIMARY KEY, first INTEGER, last INTEGER, json TEXT NOT NULL) WITHOUT ROWID");
         connection.Execute("PRAGMA synchronous = NORMAL");
         connection.Execute("PRAGMA journal_size_limit = 4194304");
     }

@@ -10,6 +10,9 @@ public static class TrafficMerge
     /// <summary>How far two nodes' times for one connection may differ, by their polling and their clocks.</summary>
     private static readonly TimeSpan s_skew = TimeSpan.FromSeconds(30);
 
+    /// <summary>The time between two listings of the userspace datapath. No record's time is more exact.</summary>
+    private static readonly TimeSpan s_listing = TimeSpan.FromSeconds(2);
+
     /// <returns>One record for each flow, oldest first.</returns>
     public static ImmutableArray<TrafficRecord> Of(IEnumerable<TrafficRecord> records)
     {
@@ -45,10 +48,65 @@ public static class TrafficMerge
         }
         if (targets.Length == 1)
             return sources.Select(sent => Combine(sent, targets[0], sent));
+        if (sources.DistinctBy(sent => sent.Flow.Egress).Count() > 1)
+            return Apportion(sources, targets);
         // The verdict has changed, and only the target's node can tell the connections apart by it.
         return targets.Select(received => sources.Where(sent => Overlap(sent, received)).ToArray() is { Length: > 0 } near
             ? Combine(Common(near), received, received) : received);
     }
+
+    /// <summary>
+    /// The results of both nodes have changed, not necessarily at once. Each of the target's records takes its connections from the source's records of the
+    /// same time, the strictest first, so that no connection gets the verdict of another time.
+    /// </summary>
+    private static IEnumerable<TrafficRecord> Apportion(TrafficRecord[] sources, TrafficRecord[] targets)
+    {
+        var left = sources.GroupBy(sent => sent.Flow.Egress).Select(same => same.Aggregate((a, b) => a.Plus(b)) with { Flow = Common([.. same]).Flow })
+            .ToDictionary(sent => sent, sent => sent.Counts.Connections);
+        var unused = left.Keys.ToHashSet();
+        foreach (var received in targets.OrderByDescending(t => t.Flow.Verdict).ThenBy(t => t.Last - t.First))
+        {
+            var (closest, rest) = (left.Keys.OrderByDescending(sent => ShareWithin(sent, received)).ToArray(), received.Counts);
+            foreach (var sent in closest)
+            {
+                if (Math.Min(rest.Connections, left[sent]) is not (> 0 and var taken) || !Overlap(sent, received))
+                    continue;
+                var share = taken == rest.Connections ? rest : ShareOf(rest, taken);
+                (left[sent], rest) = (left[sent] - taken, share == rest ? default : rest.Since(share));
+                unused.Remove(sent);
+                yield return Combine(sent, received, (share == received.Counts ? received : Within(received, sent)) with { Counts = share });
+            }
+            // Connections that were only open, or that the source's node has lost.
+            if (rest != default)
+            {
+                unused.Remove(closest[0]);
+                yield return Combine(closest[0], received, received with { Counts = rest });
+            }
+        }
+        foreach (var sent in unused)
+            yield return Combine(sent, targets.MaxBy(received => ShareWithin(sent, received))!, sent with { Counts = sent.Counts with { Connections = 0 } });
+    }
+
+    /// <summary>How much of a record's time lies within another's; negative if none does.</summary>
+    private static double ShareWithin(TrafficRecord part, TrafficRecord other) =>
+        (Earlier(part.Last, other.Last) - Later(part.First, other.First) + s_listing) / (part.Last - part.First + s_listing);
+
+    private static TrafficRecord Within(TrafficRecord record, TrafficRecord other)
+    {
+        var last = Later(record.First, Earlier(record.Last, other.Last));
+        return record with { First = Earlier(last, Later(record.First, other.First)), Last = last };
+    }
+
+    private static TrafficCounts ShareOf(TrafficCounts counts, long connections)
+    {
+        return new TrafficCounts(connections, 0, Part(counts.Packets), Part(counts.Bytes), Part(counts.ReplyPackets), Part(counts.ReplyBytes));
+
+        long Part(long all) => (long)((double)all * connections / counts.Connections);
+    }
+
+    private static DateTimeOffset Earlier(DateTimeOffset a, DateTimeOffset b) => a < b ? a : b;
+
+    private static DateTimeOffset Later(DateTimeOffset a, DateTimeOffset b) => a > b ? a : b;
 
     /// <summary>The last record, without what the others contradict.</summary>
     private static TrafficRecord Common(TrafficRecord[] sources)

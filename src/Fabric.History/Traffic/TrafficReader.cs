@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 using static Fabric.History.TrafficFile;
@@ -26,12 +27,27 @@ public static class TrafficReader
             if (records.Count == query.Limit)
                 break;
             leftOut--;
-            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), path) is var found && query.Filter.MayMatch(found))
+            if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found))
                 records.Add(new TrafficRecord(Time(sum.First), Time(sum.Last), node, sum.Event, found, sum.Counts));
             flow.Reset();
         }
         var (losses, denials) = Notes(connection, node, since, until);
         return new TrafficAnswer(node, records.ToImmutable(), leftOut, losses, query.HasDenials ? denials : []);
+    }
+
+    /// <summary>The pods that the node has had since a time, and when the file's first record or pod was seen.</summary>
+    /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
+    internal static (List<SeenPod> Pods, DateTimeOffset? Begins) ReadPods(string path, DateTimeOffset since)
+    {
+        using var connection = Open(path, isWriter: false);
+        var (pods, begins) = (new List<SeenPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
+        if (HasPods(connection))
+        {
+            using var select = connection.PrepareOnce("SELECT json, first FROM pod WHERE last >= ?1");
+            for (select.Bind(1, since.ToUnixTimeMilliseconds()); select.Step();)
+                pods.Add(Decode(select.Utf8(0), AdminJson.Default.SeenPod, path) with { First = Time(select.Int64(1)) });
+        }
+        return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(begins > 0 ? Time(begins) : null).Min());
     }
 
     /// <summary>Reads whole hours from their own sums, so that a day costs little more than an hour.</summary>
@@ -80,15 +96,15 @@ public static class TrafficReader
         return ([.. losses.Values], denials.ToImmutable());
     }
 
-    private static TrafficFlow Decode(ReadOnlySpan<byte> json, string path)
+    internal static T Decode<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type, string path)
     {
         try
         {
-            return JsonSerializer.Deserialize(json, StoredTrafficJson.Default.TrafficFlow) ?? throw new JsonException("it is null");
+            return JsonSerializer.Deserialize(json, type) ?? throw new JsonException("it is null");
         }
         catch (JsonException e)
         {
-            throw new JournalException($"read {path}", $"a flow is damaged; delete the file: {e.Message}", isTransient: false, e) { IsDamage = true };
+            throw new JournalException($"read {path}", $"a record is damaged; delete the file: {e.Message}", isTransient: false, e) { IsDamage = true };
         }
     }
 

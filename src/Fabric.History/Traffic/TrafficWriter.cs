@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Messages;
@@ -12,7 +10,7 @@ namespace Fabric.History;
 public sealed class TrafficWriter : IDisposable
 {
     private readonly SqliteConnection _connection;
-    private readonly SqliteStatement _flow, _total, _note, _recorded;
+    private readonly SqliteStatement _flow, _total, _note, _pod, _recorded;
 
     private TrafficWriter(SqliteConnection connection)
     {
@@ -27,6 +25,7 @@ public sealed class TrafficWriter : IDisposable
             INSERT INTO note VALUES(?1, ?2, ?3, ?4, ?5) ON CONFLICT DO UPDATE SET
               first = min(first, ?3), last = max(last, ?4), count = iif(kind = {(int)TrafficLossKind.Sampled}, max(count, ?5), count + ?5)
             """);
+        _pod = connection.Prepare("INSERT INTO pod VALUES(?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET first = min(first, ?2), last = ?3, json = ?4");
         _recorded = connection.Prepare("UPDATE meta SET recorded_until = ?1");
     }
 
@@ -51,8 +50,15 @@ public sealed class TrafficWriter : IDisposable
     }
 
     /// <summary>Writes all or nothing.</summary>
-    public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now) => InTransaction(() =>
+    /// <param name="pods">The node's own, with all that policies can select them by.</param>
+    public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<SeenPod> pods) =>
+        InTransaction(() =>
     {
+        foreach (var pod in pods)
+        {
+            _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
+                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, AdminJson.Default.SeenPod)).Run();
+        }
         foreach (var record in records)
             Add(record);
         foreach (var loss in losses)
@@ -65,7 +71,8 @@ public sealed class TrafficWriter : IDisposable
     {
         var thisHour = Floor(now.ToUnixTimeSeconds(), Hour);
         var kept = Floor(now.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
-        if (Oldest(Hour) < kept || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < kept)
+        if (Oldest(Hour) < kept || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < kept
+            || _connection.Query("SELECT min(last) FROM pod") is > 0 and var pod && pod < kept * 1000)
             DeleteBefore(kept, hoursToo: true);
         while (UsedBytes > retention.SizeBytes && Oldest(Hour) is { } hour)
         {
@@ -81,8 +88,7 @@ public sealed class TrafficWriter : IDisposable
     private void Add(TrafficRecord record)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(record.Flow, StoredTrafficJson.Default.TrafficFlow);
-        // The lowest bit lets a query put denied flows first without decoding them.
-        var id = BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(json)) << 1 | (record.Flow.Verdict == TrafficVerdict.Allowed ? 0L : 1);
+        var id = IdOf(json, record.Flow.Verdict == TrafficVerdict.Allowed);
         var (second, counts) = (record.Last.ToUnixTimeSeconds(), record.Counts);
         _flow.Bind(1, id).Bind(2, Floor(second, Hour)).BindPinned(3, json).Run();
         foreach (var width in (ReadOnlySpan<long>)[Minute, Hour])
@@ -114,6 +120,7 @@ public sealed class TrafficWriter : IDisposable
                 return;
             Run($"DELETE FROM total WHERE width = {Hour} AND start < ?1");
             Run("DELETE FROM flow WHERE hour < ?1");
+            Run("DELETE FROM pod WHERE last < ?1 * 1000");
             Run("DELETE FROM note WHERE start < ?1");
         });
         _connection.Execute("PRAGMA incremental_vacuum");

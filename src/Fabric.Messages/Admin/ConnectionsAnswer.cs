@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
-/// <summary><c>/v1/connections</c>: what a node remembers of the last day's connections. The agent keeps its record in the same form.</summary>
+/// <summary><c>/v1/connections</c>: the connections that have passed in the last day, from a node's flow records.</summary>
 /// <param name="Since">Since when connections are recorded; null: none has been seen yet.</param>
 /// <param name="Fault">Why connections may be missing; null: none is.</param>
 /// <param name="LeftOut">How many older connections are not in this answer.</param>

@@ -17,13 +17,18 @@ public sealed record TrafficAnswer(
 public readonly record struct DeniedMinute(DateTimeOffset Last, long Connections);
 
 /// <summary><c>/v1/pod-names</c>, for other agents: the pods that have the addresses in <c>address</c>, or had them in the last minutes.</summary>
+/// <param name="Pods">Of those with the same address, the newest first.</param>
 public sealed record PodNamesAnswer(ImmutableArray<PodName> Pods)
 {
     public const string Path = "/v1/pod-names";
 }
 
 /// <param name="Network">Null for the default network.</param>
-public sealed record PodName(NetworkName? Network, TrafficEnd Pod);
+public sealed record PodName(NetworkName? Network, TrafficEnd Pod)
+{
+    /// <summary>For how long the pod has not had the address; null if it has it. No two clocks need to agree on that.</summary>
+    public TimeSpan? GoneFor { get; init; }
+}
 
 /// <summary>As in <see cref="AdminJson"/>, every property is always present.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,

@@ -31,6 +31,15 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     [JsonIgnore]
     public TrafficRuling? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
 
+    /// <summary>False if no endpoint was chosen for a connection to a Service. <see cref="Target"/> then has the Service's own address.</summary>
+    [JsonIgnore]
+    public bool HasEndpoint => Service?.Address != Target.Address || Service.Port != Port;
+
+    /// <summary>Whether policies don't apply: between a pod and its own node, or itself.</summary>
+    [JsonIgnore]
+    public bool IsExempt => Source.Address == Target.Address
+        || Source.Node == Target.Node && (Source.Kind, Target.Kind) is not (TrafficEndKind.Pod, TrafficEndKind.Pod);
+
     /// <summary><c>tcp</c>, <c>icmp</c>, or the number of an uncommon protocol.</summary>
     [JsonIgnore]
     public string ProtocolName => Protocol switch

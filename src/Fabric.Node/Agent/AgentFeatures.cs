@@ -63,7 +63,7 @@ internal static class AgentFeatures
             services.AddPart<FlannelPeers>();
         services.AddPodNames().AddFlowRecords(options);
         if (hasKubernetes && options.FollowsPolicies)
-            services.AddConnectionRecord();
+            services.AddPolicyTests();
         if (hasKubernetes && options.FollowsPolicies && options.LoggedDrops != LoggedDrops.Off)
             services.AddDropLog();
         if (options.Services == ServiceScope.Off)

@@ -67,15 +67,10 @@ public sealed class StateDirectory : IDisposable
 
     private string ConfirmedBootPath => System.IO.Path.Combine(Path, "confirmed-boot");
 
-    /// <summary>The record of the last day's connections.</summary>
-    public string ConnectionsPath => System.IO.Path.Combine(Path, ConnectionsName);
-
     /// <summary>The journal of what the node serves for Services.</summary>
     public string ServicesPath => System.IO.Path.Combine(Path, Fabric.History.ServiceHistory.FileName);
 
     public const string JournalName = "journal.db";
-
-    public const string ConnectionsName = "connections";
 
     public string JournalPath => System.IO.Path.Combine(Path, JournalName);
 

@@ -1,8 +1,7 @@
-using System.Text.Json;
+using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Checks;
 
@@ -17,7 +16,8 @@ internal static class DryRunPackets
     public static IEnumerable<PacketQuestion> Of(NodeState state, string stateDir)
     {
         IpAddress[] pods = [.. state.Ports.Values.Where(p => p.IsWanted).SelectMany(p => p.Addresses).Select(a => a.Address)];
-        return Recorded(stateDir).Concat(pods.GroupBy(a => a.IsV6).SelectMany(family => OfFamily(state, [.. family]))).Distinct();
+        return (state.Agent is { } agent ? Recorded(stateDir, agent.Node) : [])
+            .Concat(pods.GroupBy(a => a.IsV6).SelectMany(family => OfFamily(state, [.. family]))).Distinct();
     }
 
     private static IEnumerable<PacketQuestion> OfFamily(NodeState state, IpAddress[] pods)
@@ -42,18 +42,18 @@ internal static class DryRunPackets
             yield return packet;
     }
 
-    private static IEnumerable<PacketQuestion> Recorded(string stateDir)
+    private static IEnumerable<PacketQuestion> Recorded(string stateDir, NodeName node)
     {
         try
         {
-            var record =
-                JsonSerializer.Deserialize(File.ReadAllBytes(Path.Combine(stateDir, StateDirectory.ConnectionsName)), AdminJson.Default.ConnectionsAnswer);
-            return (record?.Connections ?? []).Where(c => c is { Network: null, Port: > 0 } && Enum.IsDefined((PacketProtocol)c.Protocol)).Take(MaxOfEachKind)
+            var recorded = RecordedConnections.Read(
+                Path.Combine(stateDir, TrafficFile.Name), node, DateTimeOffset.UtcNow, _ => false, null, MaxOfEachKind, CancellationToken.None);
+            return recorded.Connections.Where(c => c is { Network: null, Port: > 0 } && Enum.IsDefined((PacketProtocol)c.Protocol))
                 .Select(c => Packet(c.Source, c.Target, (PacketProtocol)c.Protocol, c.Port));
         }
-        catch (Exception e) when (e is IOException or JsonException)
+        catch (JournalException)
         {
-            // An agent without network policies records none.
+            // Flow records may be off.
             return [];
         }
     }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Kubernetes;
+using Fabric.Policy;
 
 namespace Fabric.Node.Connections;
 
@@ -15,6 +16,7 @@ internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvide
     private static readonly TimeSpan s_refresh = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
+    private readonly List<(PodName Name, long Seen)> _replaced = [];
     private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
     private long _refreshed;
@@ -37,15 +39,25 @@ internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvide
         return _pods;
     }
 
+    /// <summary>The pods that have some addresses, and then those that had them before, the newest first.</summary>
+    public IEnumerable<PodName> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
+        from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].Seen)).Concat(Enumerable.Reverse(_replaced))
+        where addresses.Contains(pod.Name.Pod.Address)
+        select pod.Name with { GoneFor = pod.Seen == _refreshed ? null : time.GetElapsedTime(pod.Seen, _refreshed) };
+
     private void Refresh()
     {
         _refreshed = time.GetTimestamp();
-        // A port that is being removed may have had the address before, so the wanted ones come last.
-        foreach (var port in _ports.Values.Where(p => p.Request is { Pod: not null, UserBridge: null }).OrderBy(p => p.IsWanted))
-        {
-            foreach (var address in port.Addresses)
-                Put((port.Request!.Virtual?.Network, address.Address), port.Request.Pod!);
-        }
+        // A port that is being removed may have had the address before.
+        var holders =
+            from port in _ports.Values
+            where port.Request is { Pod: not null, UserBridge: null }
+            orderby port.IsWanted descending
+            from address in port.Addresses
+            select (Key: (port.Request!.Virtual?.Network, address.Address), Pod: port.Request.Pod!);
+        foreach (var (key, pod) in holders.DistinctBy(holder => holder.Key))
+            Put(key, pod);
+        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshed) > s_kept);
         foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshed) > s_kept).ToList())
         {
             _entries.Remove(key);
@@ -53,7 +65,7 @@ internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvide
         }
     }
 
-    private void Put((NetworkName?, IpAddress Address) key, PodRef pod)
+    private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
     {
         var labels = known?.Find(pod.Namespace, pod.Name) is { } note && note.IsFor(pod) ? note.Seen?.Labels : null;
         // The API may have deleted the pod before its port is gone. It keeps its labels.
@@ -62,6 +74,8 @@ internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvide
             _entries[key] = old with { Seen = _refreshed };
             return;
         }
+        if (old.Pod is not null && old.Pod != pod)
+            _replaced.Add((new PodName(key.Network, _pods[key]), old.Seen));
         _entries[key] = new Entry(pod, labels, _refreshed);
         _pods = _pods.SetItem(key, new TrafficEnd(key.Address, TrafficEndKind.Pod, node)
         {

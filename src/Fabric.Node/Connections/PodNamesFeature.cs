@@ -57,8 +57,7 @@ internal sealed class PodNameServer(PodDirectory directory, NodeFold fold, Event
     {
         var wanted = request.Query["address"].Select(text => IpAddress.TryParse(text, null, out var address) ? address
             : throw new AdminException(400, "address must be an IP address", "address", text)).ToHashSet();
-        var pods = await loop.RunAsync(() => Task.FromResult(directory.Read()));
-        await request.WriteAsync(new PodNamesAnswer([.. pods.Where(p => wanted.Contains(p.Key.Address)).Select(p => new PodName(p.Key.Network, p.Value))]),
-            TrafficJson.Default.PodNamesAnswer);
+        var answer = await loop.RunAsync(() => Task.FromResult(new PodNamesAnswer([.. directory.HistoryOf(wanted)])));
+        await request.WriteAsync(answer, TrafficJson.Default.PodNamesAnswer);
     }
 }

@@ -16,25 +16,43 @@ internal sealed class RemotePodNames(AskNode? ask, TimeProvider time)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>A node assigns a released address last, so a name seldom changes sooner.</summary>
-    private static readonly TimeSpan s_valid = TimeSpan.FromSeconds(30);
+    /// <summary>An answer is kept so long, and a node that has given none is not asked again meanwhile.</summary>
+    private static readonly TimeSpan s_kept = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<(NetworkName?, IpAddress), (TrafficEnd? Pod, long At)> _known = [];
+    /// <summary>How much later than it was made a connection may be seen.</summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<(NetworkName?, IpAddress), (PodName[]? Pods, DateTimeOffset At)> _known = [];
 
     /// <summary>Requests the names that are missing or outdated. It waits two seconds at most, and a node that does not answer is no error.</summary>
-    public async Task FetchAsync(IEnumerable<(NetworkName? Network, TrafficEnd Pod)> unnamed, CancellationToken cancellationToken)
+    /// <param name="unnamed">Each with the time for which its name is needed. An earlier answer can't tell, because the address may have passed on.</param>
+    public async Task FetchAsync(IEnumerable<(NetworkName? Network, TrafficEnd Pod, DateTimeOffset At)> unnamed, CancellationToken cancellationToken)
     {
         if (ask is null)
             return;
-        foreach (var (key, _) in _known.Where(k => time.GetElapsedTime(k.Value.At) > s_valid).ToList())
+        foreach (var (key, _) in _known.Where(k => time.GetUtcNow() - k.Value.At > s_kept).ToList())
             _known.Remove(key);
-        var missing = unnamed.Where(u => u.Pod.Node is not null && !_known.ContainsKey((u.Network, u.Pod.Address)))
+        var missing = unnamed
+            .Where(u => u.Pod.Node is not null && (!_known.TryGetValue((u.Network, u.Pod.Address), out var known) || known.Pods is not null && known.At < u.At))
             .GroupBy(u => u.Pod.Node!.Value, u => (u.Network, u.Pod.Address)).Take(MaxNodes).ToArray();
         await Task.WhenAll(missing.Select(node => FetchAsync(ask, node.Key, [.. node.Distinct().Take(MaxAddresses)], cancellationToken)));
     }
 
-    /// <returns>Null if the name is not known.</returns>
-    public TrafficEnd? Find(NetworkName? network, IpAddress address) => _known.GetValueOrDefault((network, address)).Pod;
+    /// <summary>The pod that had an address during a time.</summary>
+    /// <returns>Null if that is not known, or if the address passed to another pod meanwhile.</returns>
+    public TrafficEnd? Find(NetworkName? network, IpAddress address, DateTimeOffset first, DateTimeOffset last)
+    {
+        if (_known.GetValueOrDefault((network, address)) is not { Pods: [var newest, .. var earlier] } known || known.At < last)
+            return null;
+        var holder = newest;
+        foreach (var pod in earlier.Where(pod => known.At - pod.GoneFor >= first - s_delay))
+        {
+            if (known.At - pod.GoneFor < last)
+                return null;
+            holder = pod;
+        }
+        return holder.Pod;
+    }
 
     private async Task FetchAsync(AskNode asking, NodeName node, (NetworkName? Network, IpAddress Address)[] wanted, CancellationToken cancellationToken)
     {
@@ -52,6 +70,6 @@ internal sealed class RemotePodNames(AskNode? ask, TimeProvider time)
             answer = null;
         }
         foreach (var key in wanted)
-            _known[key] = (answer?.Pods.FirstOrDefault(p => (p.Network, p.Pod.Address) == key)?.Pod, time.GetTimestamp());
+            _known[key] = (answer?.Pods.Where(p => (p.Network, p.Pod.Address) == key).ToArray(), time.GetUtcNow());
     }
 }

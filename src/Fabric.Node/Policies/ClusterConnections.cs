@@ -8,15 +8,17 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Cluster;
 using Fabric.Node.Remoting;
+using Fabric.Node.Traffic;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;
 
 /// <summary>Asks all agents for the connections that they have recorded. Any thread.</summary>
+/// <param name="recorder">Null if flow records are off.</param>
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class ClusterConnections(
-    NodeName node, EventLoop loop, ConnectionRecorder recorder, PolicyFollower policies, Func<NodeState> state, Func<ClusterFacts> cluster,
-    AgentRemoting? remoting = null)
+    NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterFacts> cluster, TimeProvider time,
+    TrafficRecorder? recorder = null, AgentRemoting? remoting = null)
 {
     /// <summary>Questions that are on their way at the same time.</summary>
     private const int Parallel = 16;
@@ -33,10 +35,11 @@ internal sealed class ClusterConnections(
     public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(() =>
     {
         var namespaces = policies.Followed?.Namespaces;
-        return recorder.ReadAsync(
-            pod => of.IsEmpty || of.Any(scope => scope.Matches(
-                pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels)),
-            most, cancellationToken);
+        return recorder?.ReadConnectionsAsync(of.IsEmpty ? null : IsWanted, most, cancellationToken) ?? Task.FromResult(
+            new ConnectionsAnswer(time.GetUtcNow(), node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], []));
+
+        bool IsWanted(SeenPod pod) =>
+            of.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     });
 
     public async Task<SeenByAll> ReadAllAsync(ImmutableArray<PodScope> of, CancellationToken cancellationToken)

@@ -5,6 +5,7 @@ using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
+using Fabric.Node.Connections;
 using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -12,14 +13,9 @@ namespace Fabric.Node.Policies;
 
 internal static class ConnectionsFeature
 {
-    /// <summary>A record of pods' connections, by which policies can be tested before they are applied.</summary>
-    public static IServiceCollection AddConnectionRecord(this IServiceCollection services) => services
-        .AddPart(s =>
-        {
-            var (options, policies) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<PolicyFollower>());
-            return new ConnectionRecorder(s.GetRequiredService<StateDirectory>().ConnectionsPath, options.NodeName, s.GetRequiredService<Func<NodeState>>(),
-                () => policies.Pods, options.OvsRunDir, new Sysctl(options.SysctlDir), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
-        })
+    /// <summary>Tests policies against the flow records before they are applied.</summary>
+    public static IServiceCollection AddPolicyTests(this IServiceCollection services) => services
+        .AddSingleton<IPolicyView>(s => s.GetRequiredService<PolicyFollower>())
         .AddSingleton(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();

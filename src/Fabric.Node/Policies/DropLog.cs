@@ -109,7 +109,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         // A judge remembers the sets that it has looked into.
         if (_judge is not { } judge || !ReferenceEquals(judge.State, state.Policies))
             _judge = judge = (state.Policies, new PolicyJudge(state.Policies));
-        return new ServiceJudge(judge.Judge, OwnAddresses.Of(state.Bridge.Configured)).Judge(policies, kind.Direction, kind.Connection);
+        return new ServiceJudge(judge.Judge, state.Bridge.Configured).Judge(policies, kind.Direction, kind.Connection);
     }
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)

@@ -62,8 +62,9 @@ internal static class PoliciesFeature
             {
                 PodAt = async (node, network, address, cancellationToken) =>
                 {
-                    await names.FetchAsync([(network, new TrafficEnd(address, TrafficEndKind.Pod, node))], cancellationToken);
-                    return names.Find(network, address)?.ToString();
+                    var now = s.GetRequiredService<TimeProvider>().GetUtcNow();
+                    await names.FetchAsync([(network, new TrafficEnd(address, TrafficEndKind.Pod, node), now)], cancellationToken);
+                    return names.Find(network, address, now, now)?.ToString();
                 },
             };
             s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Take;

@@ -6,6 +6,7 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Base;
+using Fabric.Node.Connections;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Kubernetes;
 using Fabric.Node.Options;
@@ -21,7 +22,7 @@ namespace Fabric.Node.Policies;
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
-public sealed class PolicyFollower : IAgentPart, IFactSource
+public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
 {
     /// <summary>The reason of the Event on a pod that is closed because nobody can say what selects it.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";

@@ -14,9 +14,13 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
 
     private (long At, TimeSpan Took)? _kernelListed, _userspaceListed;
+    private (DateTimeOffset Kernel, DateTimeOffset Userspace) _listedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
 
     /// <summary>Why connections are not recorded; null if they are.</summary>
     public string? Fault { get; private set; }
+
+    /// <summary>No connection is open now unless it was seen open since this time.</summary>
+    public DateTimeOffset ListedSince => _listedAt.Kernel < _listedAt.Userspace ? _listedAt.Kernel : _listedAt.Userspace;
 
     /// <param name="isQuery">Whether a query waits for the latest counts.</param>
     /// <returns>The number of conntrack events.</returns>
@@ -38,6 +42,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         if (IsDue(_userspaceListed, s_withoutEvents, isQuery))
         {
             var began = time.GetTimestamp();
+            _listedAt.Userspace = time.GetUtcNow();
             if (isUserspace)
                 await ListUserspaceAsync(state, cancellationToken);
             _userspaceListed = (began, time.GetElapsedTime(began));
@@ -51,7 +56,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         if (!IsDue(_kernelListed, kernel.HasEvents ? s_withEvents : s_withoutEvents, isQuery))
             return events;
         var (began, isBaseline) = (time.GetTimestamp(), _kernelListed is null && !state.Ports.IsEmpty);
-        _kernelListed = (began, TimeSpan.Zero);
+        (_kernelListed, _listedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
         kernel.List(isBaseline);
         _kernelListed = (began, time.GetElapsedTime(began));
         return events;

@@ -12,18 +12,19 @@ internal sealed class FlowNamer(RemotePodNames pods, ServiceNames? services = nu
         await pods.FetchAsync(from record in records
                               from end in new[] { record.Flow.Source, record.Flow.Target }
                               where end.IsUnnamed && end.Node != node
-                              select (record.Flow.Network, end), cancellationToken);
+                              select (record.Flow.Network, end, record.Last), cancellationToken);
         if (services is not null && records.Any(r => r.Flow.Service is { Name: null }) && !cancellationToken.IsCancellationRequested)
             await services.PrepareAsync(cancellationToken);
-        return [.. records.Select(record => record with { Flow = Name(record.Flow) })];
+        return [.. records.Select(record => record with { Flow = Name(record.Flow, record) })];
     }
 
-    private TrafficFlow Name(TrafficFlow flow) => flow with
+    private TrafficFlow Name(TrafficFlow flow, TrafficRecord record) => flow with
     {
-        Source = Name(flow.Network, flow.Source),
-        Target = Name(flow.Network, flow.Target),
+        Source = Name(flow.Source, record),
+        Target = Name(flow.Target, record),
         Service = flow.Service is { Name: null, Address: { } address } service ? service with { Name = services?.Find(address, service.Port) } : flow.Service,
     };
 
-    private TrafficEnd Name(NetworkName? network, TrafficEnd end) => (end.IsUnnamed ? pods.Find(network, end.Address) : null) ?? end;
+    private TrafficEnd Name(TrafficEnd end, TrafficRecord record) =>
+        (end.IsUnnamed ? pods.Find(record.Flow.Network, end.Address, record.First, record.Last) : null) ?? end;
 }

@@ -8,7 +8,11 @@ using Fabric.Policy;
 namespace Fabric.Node.Traffic;
 
 /// <summary>What the event loop knows of the node at one moment. Immutable.</summary>
-internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited);
+internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited)
+{
+    /// <summary>The node's pods as policies see them; none while policies are off.</summary>
+    public ImmutableArray<PolicyPod> PolicyPods { get; init; } = [];
+}
 
 /// <summary>Turns the datapath's sums into flow records, with what this node knows by itself. One thread at a time.</summary>
 /// <remarks>
@@ -40,10 +44,14 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         // The host's entries come first, because they decide which others are skipped.
         foreach (var (key, sum) in sums.OrderBy(s => s.Key.Zone != 0))
         {
-            if (Resolve(key, sum, bridge) is { } flow)
+            if (Resolve(key, sum, bridge) is { } flow && sum.Counts != default)
                 yield return new TrafficRecord(sum.First, sum.Last, node, now.State.Ordering, flow, sum.Counts);
         }
     }
+
+    /// <summary>Whether a flow has turned out to be only the way to kube-proxy. The host's entry for it may be read after the bridge's.</summary>
+    public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
+        && IsOwnPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
     public void Forget(DateTimeOffset now)
     {
@@ -65,10 +73,12 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             return null;
         flow = flow with
         {
-            Service = key.Asked is var (address, port) ? _frontends.Find(address, key.Protocol, port) : _frontends.Find(key.Frontend),
+            Service = key.Asked is var (address, port) ? _frontends.Find(address, key.Protocol, port)
+                : isDefault && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true ? _frontends.Find(key.Target, key.Protocol, key.Port)
+                : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
-            EgressIp = isDefault && key.DroppedAt is null ? EgressIpOf(flow) : null,
         };
+        flow = flow with { EgressIp = isDefault && key.DroppedAt is null && flow.HasEndpoint ? EgressIpOf(flow) : null };
         return WithVerdicts(flow, key, sum.Counts, from);
     }
 
@@ -91,9 +101,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
     {
         var connection = new PolicyConnection(key.Source, key.Target, key.Protocol, key.Port);
-        // Policies don't apply between a pod and its own node, or itself.
-        var isExempt = key.Source == key.Target
-            || flow.Source.Node == flow.Target.Node && (flow.Source.Kind, flow.Target.Kind) is not (TrafficEndKind.Pod, TrafficEndKind.Pod);
+        var isExempt = flow.IsExempt;
         flow = flow with
         {
             Egress = Ruling(flow.Source, from, PolicyDirection.Egress),
@@ -120,7 +128,8 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     private IpAddress? EgressIpOf(TrafficFlow flow)
     {
         var (egress, target) = (_now.State.Egress, flow.Target.Address);
-        if (egress.IsEmpty || !IsOwnPod(flow.Source) || flow.Target.Kind != TrafficEndKind.External || notMasqueraded.Any(cidr => cidr.Contains(target)))
+        if (egress.IsEmpty || !IsOwnPod(flow.Source) || flow.Target.Kind != TrafficEndKind.External
+            || notMasqueraded.Any(cidr => cidr.Contains(target)))
             return null;
         return egress.Pods.GetValueOrDefault(flow.Source.ToString())?.Number is { } number
             ? egress.Ways.GetValueOrDefault(number)?.ExitOf(target.IsV6)?.Address : null;

@@ -18,7 +18,7 @@ internal sealed class FlowVerdicts
     {
         if (!ReferenceEquals(_judge.State, state.Policies))
             _judge = new PolicyJudge(state.Policies);
-        (_services, _audited) = (new ServiceJudge(_judge, OwnAddresses.Of(state.Bridge.Configured)), audited);
+        (_services, _audited) = (new ServiceJudge(_judge, state.Bridge.Configured), audited);
     }
 
     /// <returns>Null if no policy selects the pod in this direction.</returns>

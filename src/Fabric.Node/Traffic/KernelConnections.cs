@@ -120,7 +120,8 @@ internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, in
             if (!isBaseline)
                 counts = CountsOf(report).Since(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
         }
-        if (counts != default)
+        // Even an idle entry of the host tells which of the bridge's entries are for a Service.
+        if (counts != default || key.Zone == 0)
             sums.Add(key, counts, _now);
     }
 

@@ -5,7 +5,6 @@ using Fabric.Node.Base;
 using Fabric.Node.Connections;
 using Fabric.Node.Endpoints;
 using Fabric.Node.Options;
-using Fabric.Node.Policies;
 using Fabric.Node.Traffic.Export;
 using Fabric.Policy;
 using Microsoft.Extensions.DependencyInjection;
@@ -50,7 +49,7 @@ internal static class TrafficFeature
     private static Func<NodeSnapshot> SnapshotOf(IServiceProvider services)
     {
         var (state, pods, policies) =
-            (services.GetRequiredService<Func<NodeState>>(), services.GetRequiredService<PodDirectory>(), services.GetService<PolicyFollower>());
-        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None);
+            (services.GetRequiredService<Func<NodeState>>(), services.GetRequiredService<PodDirectory>(), services.GetService<IPolicyView>());
+        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None) { PolicyPods = [.. policies?.Pods ?? []] };
     }
 }

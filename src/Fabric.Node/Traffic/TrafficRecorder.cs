@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
@@ -39,7 +40,10 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
     private readonly FlowResolver _resolver;
     private readonly TrafficStore _store;
     private readonly SemaphoreSlim _turn = new(1);
+    private readonly PodLog _pods = new();
+    private readonly Dictionary<OpenKey, DateTimeOffset> _seenOpen = [];
     private Dictionary<TrafficFlow, TrafficRecord> _pending = [];
+    private HashSet<OpenKey> _open = [];
     private long? _flushed;
     private bool _isRunning;
 
@@ -92,6 +96,23 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
         return _store.Path;
     }
 
+    /// <summary>Stores everything up to now, and reads the last day's connections off the event loop.</summary>
+    /// <param name="isWanted">Selects the pods whose connections are wanted. Called on any thread.</param>
+    public async Task<ConnectionsAnswer> ReadConnectionsAsync(Func<SeenPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
+    {
+        var path = await FlushAsync(cancellationToken);
+        var (now, open, fault) = (_time.GetUtcNow(), _open, _collector.Fault ?? _store.Fault);
+        try
+        {
+            return await Task.Run(() => RecordedConnections.Read(path, _node, now, flow => open.Contains(OpenKey.Of(flow)), isWanted, limit, cancellationToken),
+                cancellationToken) with { Fault = fault };
+        }
+        catch (JournalException e)
+        {
+            return new ConnectionsAnswer(now, _node, null, fault ?? e.Message, 0, [], []);
+        }
+    }
+
     public void Dispose()
     {
         _kernel.Dispose();
@@ -127,11 +148,14 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
 
     private void Resolve(NodeSnapshot now)
     {
+        _pods.Observe(now.PolicyPods, _time.GetUtcNow());
         // Several keys may be one flow, and their connections were open at the same time.
         var records = _resolver.Resolve(_sums.Take(), now).GroupBy(r => r.Flow)
             .Select(same => same.Aggregate((a, b) => a.Plus(b) with { Counts = a.Counts.And(b.Counts) }));
         foreach (var record in records)
         {
+            if (record.Counts.Open > 0)
+                _seenOpen[OpenKey.Of(record.Flow)] = record.Last;
             if (_pending.TryGetValue(record.Flow, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
                 _pending[record.Flow] = earlier?.Plus(record) ?? record;
             else
@@ -142,12 +166,21 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
     private async Task FlushAsync(bool isLast, CancellationToken cancellationToken)
     {
         _flushed = _time.GetTimestamp();
-        var (records, losses) = (await _namer.NameAsync(_node, _pending.Values, cancellationToken), _sums.TakeLosses());
-        _pending = [];
+        var now = _time.GetUtcNow();
+        // The next step may find that the host has chosen an endpoint.
+        var pending = _pending.Values.Where(record => !_resolver.IsTranslatedByHost(record.Flow))
+            .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idle);
+        var (records, losses) = (await _namer.NameAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
+        _pending = pending[false].ToDictionary(record => record.Flow);
         foreach (var listener in _listeners)
             listener.Add(records, losses);
-        _resolver.Forget(_time.GetUtcNow());
-        await Task.Run(() => _store.Write(records, losses, isLast), CancellationToken.None);
+        _resolver.Forget(now);
+        foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.ListedSince).ToList())
+            _seenOpen.Remove(closed);
+        _open = [.. _seenOpen.Keys];
+        _pods.Observe(_snapshot().PolicyPods, now);
+        var pods = _pods.TakeDue();
+        await Task.Run(() => _store.Write(records, losses, isLast, pods), CancellationToken.None);
     }
 
     private static async Task<ulong?> MeterDropsAsync(OvsSwitch ovs, CancellationToken cancellationToken)
@@ -161,5 +194,11 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
             // It is read again with the next batch.
             return null;
         }
+    }
+
+    /// <summary>A flow without the names and verdicts that may differ between its records.</summary>
+    private readonly record struct OpenKey(NetworkName? Network, IpAddress Source, IpAddress Target, byte Protocol, ushort Port)
+    {
+        public static OpenKey Of(TrafficFlow flow) => new(flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port);
     }
 }

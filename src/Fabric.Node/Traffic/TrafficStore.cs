@@ -21,10 +21,11 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
     public string? Fault { get; private set; }
 
     /// <param name="isLast">True when the agent stops.</param>
-    public void Write(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses, bool isLast)
+    public void Write(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses, bool isLast,
+        params IReadOnlyCollection<SeenPod> pods)
     {
         var now = time.GetUtcNow();
-        if (records.Count == 0 && losses.Count == 0 && !isLast && Fault is null && now - _written < s_heartbeat)
+        if (records.Count == 0 && losses.Count == 0 && pods.Count == 0 && !isLast && Fault is null && now - _written < s_heartbeat)
             return;
         try
         {
@@ -32,7 +33,7 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
             var gap = _written is null && _writer.RecordedUntil is { } until && until < now
                 ? new TrafficLoss(node, TrafficLossKind.Gap, until, now, (long)Math.Ceiling((now - until).TotalSeconds)) : null;
             _writer.Trim(retention, now);
-            _writer.Write(records, losses.Append(gap).Append(_unwritten).OfType<TrafficLoss>(), now);
+            _writer.Write(records, losses.Append(gap).Append(_unwritten).OfType<TrafficLoss>(), now, pods);
             (_written, _unwritten, Fault) = (now, null, null);
         }
         catch (JournalException e)

@@ -13,7 +13,7 @@ public sealed record JudgedEnds(PolicyConnection Connection, AttachmentId? Sourc
         (direction == PolicyDirection.Egress ? Source : Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
         && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
-            ? new ServiceJudge(new PolicyJudge(state.Policies), OwnAddresses.Of(state.Bridge.Configured)).Judge(policies, direction, Connection)
+            ? new ServiceJudge(new PolicyJudge(state.Policies), state.Bridge.Configured).Judge(policies, direction, Connection)
             : null;
 
     /// <summary>Why a flow table drops the connection's packets; null if it is no table of policies, or the rules would allow them.</summary>

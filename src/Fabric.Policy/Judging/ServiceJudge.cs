@@ -9,8 +9,22 @@ namespace Fabric.Policy;
 /// The host chooses the endpoint. From a pod's address the packet comes back to the bridge, and is judged once more; from elsewhere it does not.
 /// </remarks>
 /// <param name="node">The addresses of the pods' own node, which is always open to them as far as NetworkPolicies go.</param>
-public sealed class ServiceJudge(PolicyJudge judge, ImmutableArray<IpAddress> node)
+/// <param name="serviceCidrs">The bridge passes connections to other Services in these on to the host.</param>
+public sealed class ServiceJudge(PolicyJudge judge, ImmutableArray<IpAddress> node, params ImmutableArray<Cidr> serviceCidrs)
 {
+    /// <summary>Evaluates as a node's bridge does.</summary>
+    public ServiceJudge(PolicyJudge judge, BridgeEvent.BridgeConfigured? bridge) : this(judge, OwnAddresses.Of(bridge), bridge?.ServiceCidrs ?? [])
+    {
+    }
+
+    /// <summary>The addresses of Services. <c>--service-cidr</c> may be wider than what the API says.</summary>
+    public static IEnumerable<Cidr> BlocksOf(ImmutableArray<Cidr> serviceCidrs, PolicyState state)
+    {
+        var real = state.Sets.GetValueOrDefault(ServiceSets.Addresses, []);
+        return real.IsEmpty ? serviceCidrs
+            : serviceCidrs.SelectMany(given => real.Select(r => r.Block).Where(given.Overlaps).Select(r => given.Contains(r) ? r : given)).Distinct();
+    }
+
     /// <summary>The Services that have such endpoints, by address and port, as far as the endpoints are known.</summary>
     public static IEnumerable<PolicyPeer> ServicesIn(PolicyState state) =>
         state.Sets.GetValueOrDefault(ServiceSets.Outside, []).Where(service => !EndpointsIn(state, service).IsEmpty);
@@ -40,14 +54,17 @@ public sealed class ServiceJudge(PolicyJudge judge, ImmutableArray<IpAddress> no
     public PolicyRuling Judge(PodPolicies pod, PolicyDirection direction, PolicyConnection connection) =>
         (direction == PolicyDirection.Egress ? JudgeService(pod, connection) : null) ?? judge.Judge(pod, direction, connection);
 
-    /// <returns>Null if the connection is to no such Service.</returns>
+    /// <returns>Null if the connection is to no Service.</returns>
     private PolicyRuling? JudgeService(PodPolicies pod, PolicyConnection connection)
     {
         if (pod.Network is not null || connection.Port == 0)
             return null;
         var service = new PolicyPeer(new Cidr(connection.Target, connection.Target.Width), new PolicyPort(connection.Protocol, connection.Port));
         if (!judge.State.Sets.GetValueOrDefault(ServiceSets.Outside, []).Contains(service) || EndpointsIn(judge.State, service).IsEmpty)
-            return null;
+        {
+            return !pod.IsClosed && BlocksOf(serviceCidrs, judge.State).Any(block => block.Contains(connection.Target))
+                ? new PolicyRuling(pod, PolicyDirection.Egress, connection, PolicyOutcome.NotSelected, null, []) : null;
+        }
         var (outcome, _, endpoint) = Decide(pod, service);
         return judge.Judge(pod, PolicyDirection.Egress, To(connection.Source, endpoint)) with { Outcome = outcome, Service = connection };
     }

@@ -43,23 +43,6 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         return new JournalsNow([.. journals.OfType<NodeJournal>().OrderBy(j => j.Node)], missing.ToImmutable());
     }
 
-    public async Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken)
-    {
-        var answers = await NodeQuestion.ForEachAsync(_nodes, async node =>
-        {
-            try
-            {
-                return (await _agent.GetAsync(On(node, AdminPaths.Connections), AdminJson.Default.ConnectionsAnswer, cancellationToken)).Answer;
-            }
-            catch (CommandException)
-            {
-                // An agent without a record says so, and the map has no connections of its pods.
-                return null;
-            }
-        }, cancellationToken);
-        return [.. answers.OfType<ConnectionsAnswer>()];
-    }
-
     public void Dispose()
     {
         _agent.Dispose();

@@ -13,9 +13,6 @@ internal interface IJournalOrigin : IDisposable
     /// <param name="known">The journals that are open; none at first.</param>
     /// <returns>All journals: those that are as they were, and those that are not.</returns>
     Task<JournalsNow> RenewAsync(ImmutableArray<NodeJournal> known, CancellationToken cancellationToken);
-
-    /// <summary>What the nodes remember of the last day's connections, one answer for each node that has any.</summary>
-    Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken);
 }
 
 /// <param name="Missing">The nodes whose journals can't be had, each with the reason.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Cli;
 using Fabric.History;
@@ -35,10 +34,6 @@ internal sealed class JournalFiles : IJournalOrigin
         return new JournalsNow([.. open.OrderBy(j => j.Node)], ImmutableSortedDictionary<NodeName, string>.Empty);
     }
 
-    public Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken) =>
-        Task.FromResult<ImmutableArray<ConnectionsAnswer>>(
-            [.. (_paths ?? []).Select(journal => Beside(journal.Path)).OfType<ConnectionsAnswer>().DistinctBy(a => a.Node)]);
-
     public void Dispose()
     {
         if (_folder.IsValueCreated)
@@ -65,21 +60,6 @@ internal sealed class JournalFiles : IJournalOrigin
         catch (JournalException e) when (path != given)
         {
             throw new HistoryException($"{given} is damaged, or was copied in part: export it again ({e.Message})", e);
-        }
-    }
-
-    /// <summary>The agent's record of connections, which is in the journal's folder.</summary>
-    private static ConnectionsAnswer? Beside(string journal)
-    {
-        var file = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, SupportBundle.ConnectionsFile);
-        try
-        {
-            return File.Exists(file) ? JsonSerializer.Deserialize(File.ReadAllBytes(file), AdminJson.Default.ConnectionsAnswer) : null;
-        }
-        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
-        {
-            // The page shows the journals all the same.
-            return null;
         }
     }
 }

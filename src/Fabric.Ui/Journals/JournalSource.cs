@@ -68,9 +68,6 @@ internal sealed class JournalSource : IAsyncDisposable
     public Task<JournalSet> OpenAsync(CancellationToken cancellationToken) =>
         JournalSet.OpenAsync(Nodes.Select(n => n.History.Path), cancellationToken);
 
-    /// <inheritdoc cref="IJournalOrigin.ConnectionsAsync"/>
-    public Task<ImmutableArray<ConnectionsAnswer>> ConnectionsAsync(CancellationToken cancellationToken) => _origin.ConnectionsAsync(cancellationToken);
-
     /// <summary>Keeps up with the cluster until cancelled.</summary>
     public async Task FollowAsync(CancellationToken cancellationToken)
     {

@@ -29,7 +29,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
         var moment = at ?? nodes.Max(n => n.Node.Journal.History.Horizon.LastTime!.Value);
         var map = new ClusterMap(moment, await Task.Run(() => PlaceAsync(nodes, cancellationToken), cancellationToken), null);
         placed(map);
-        var talks = await conversations.HourBeforeAsync(at, moment, cancellationToken);
+        var talks = await conversations.HourBeforeAsync(at, cancellationToken);
         await _turn.WaitAsync(cancellationToken);
         try
         {

@@ -36,7 +36,7 @@ internal sealed class TalkJudge
     {
         var node = state.Agent!.Node;
         if (!_judges.TryGetValue(node, out var known) || !ReferenceEquals(known.Policies, state.Policies))
-            _judges[node] = known = (state.Policies, new ServiceJudge(new PolicyJudge(state.Policies), OwnAddresses.Of(state.Bridge.Configured)));
+            _judges[node] = known = (state.Policies, new ServiceJudge(new PolicyJudge(state.Policies), state.Bridge.Configured));
         return known.Judge;
     }
 }

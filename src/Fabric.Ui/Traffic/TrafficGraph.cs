@@ -18,20 +18,21 @@ public sealed record TrafficEdge(
 /// <param name="LeftOut">Smaller edges that are not drawn.</param>
 public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut, bool IsOfNamespaces)
 {
-    private const int MaxVertices = 36, MaxEdges = 60;
+    private const int MaxVertices = 36, MaxEdges = 250;
 
     /// <summary>So many external addresses get boxes of their own.</summary>
     private const int MaxExternal = 3;
 
-    /// <param name="isOneNamespace">True if the user has chosen a namespace, whose workloads are then shown in any case.</param>
-    public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool isOneNamespace)
+    /// <param name="isCollapsed">Whether the boxes are namespaces; null: only if there are many workloads, and they are not all of one namespace.</param>
+    public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool? isCollapsed)
     {
         // The kubelet's probes would join each node to each workload.
         var shown = records.Where(r => r.Flow is not { Source.Kind: TrafficEndKind.Node, Service: null } || r.Flow.Source.Node != r.Flow.Target.Node).ToArray();
         var isFew = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e.Kind == TrafficEndKind.External).DistinctBy(e => e.Address)
             .Count() <= MaxExternal;
         var edges = EdgesOf(shown, end => Workload(end, isFew), hasServices: true);
-        var isOfNamespaces = !isOneNamespace && edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices;
+        var isOfNamespaces = isCollapsed ?? edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices
+            && shown.SelectMany(r => new[] { r.Flow.Source.Namespace, r.Flow.Target.Namespace }).OfType<string>().Distinct().Count() > 1;
         if (isOfNamespaces)
             edges = EdgesOf(shown, Namespace, hasServices: false);
         return new TrafficGraph([.. edges.Take(MaxEdges)], Math.Max(0, edges.Length - MaxEdges), isOfNamespaces);
@@ -41,7 +42,6 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
     [
         .. from record in records
            from hop in Hops(record.Flow, vertexOf, hasServices)
-           where hasServices || hop.From != hop.To || record.Flow.Verdict != TrafficVerdict.Allowed
            group (record.Counts, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into same
            let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.And(r.Counts))
            orderby same.Key.Verdict descending, counts.TotalBytes descending, counts.Connections descending, same.Key.From.Name, same.Key.To.Name
@@ -53,11 +53,12 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
     {
         var (source, target) = (vertexOf(flow.Source), vertexOf(flow.Target));
         // A denial is between the two workloads, whichever way the client took.
-        if (!hasServices || flow.Service is not { } service || flow.Verdict != TrafficVerdict.Allowed)
+        if (!hasServices || flow.Service is not { } service || flow.Verdict != TrafficVerdict.Allowed && flow.HasEndpoint)
             return [(source, target, flow.PortName)];
         var between = new TrafficVertex($"{service}", TrafficVertex.Service,
             service.Name is null ? At(service.Address!.Value) : new TrafficFilter { Service = service.Name });
-        return [(source, between, (flow with { Port = service.Port }).PortName), (between, target, flow.PortName)];
+        var toService = (source, between, (flow with { Port = service.Port }).PortName);
+        return flow.HasEndpoint ? [toService, (between, target, flow.PortName)] : [toService];
     }
 
     private static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with

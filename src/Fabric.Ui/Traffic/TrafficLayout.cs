@@ -6,9 +6,9 @@ namespace Fabric.Ui.Traffic;
 /// <summary>Places a traffic graph in columns, clients on the left. An edge across columns gets a lane in each, so that it crosses no box.</summary>
 public sealed class TrafficLayout
 {
-    public const int BoxWidth = 132, BoxHeight = 36;
+    public const int BoxWidth = 144, BoxHeight = 36;
 
-    private const int MinWidth = 960, MinGap = 74, MaxGap = 220, BoxRow = BoxHeight + 16, LaneRow = 24, Margin = 22;
+    private const int MinWidth = 860, MinGap = 74, MaxGap = 220, BoxRow = BoxHeight + 16, LaneRow = 24, Margin = 22;
 
     private readonly Dictionary<TrafficVertex, Slot> _slots = [];
 

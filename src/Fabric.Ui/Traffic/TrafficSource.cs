@@ -47,7 +47,7 @@ internal sealed class TrafficSource(JournalSource journals)
     public async Task<ClusterTraffic> ReadAsync(TrafficQuery query, CancellationToken cancellationToken)
     {
         if (journals.AdminSocket is not { } socket)
-            return await Task.Run(() => ReadFiles(query, cancellationToken), cancellationToken);
+            return await Task.Run(() => ClusterTraffic.Read(journals.Nodes.Select(n => (n.Node, n.History.Path)), query, cancellationToken), cancellationToken);
         try
         {
             using var agent = new AgentClient(socket);
@@ -60,22 +60,4 @@ internal sealed class TrafficSource(JournalSource journals)
     }
 
     private DateTimeOffset End() => journals.IsLive ? DateTimeOffset.UtcNow : journals.Nodes.Max(n => n.History.Horizon.LastTime!.Value);
-
-    private ClusterTraffic ReadFiles(TrafficQuery query, CancellationToken cancellationToken)
-    {
-        var (answers, silent) = (new List<TrafficAnswer>(), new List<SilentNode>());
-        // Journals that were copied into one folder can't tell whose file is beside them.
-        foreach (var beside in journals.Nodes.GroupBy(n => TrafficFile.Beside(n.History.Path), n => n.Node).Where(g => g.Count() == 1 && File.Exists(g.Key)))
-        {
-            try
-            {
-                answers.Add(TrafficReader.Read(beside.Key, beside.First(), query, cancellationToken));
-            }
-            catch (JournalException e)
-            {
-                silent.Add(new SilentNode(beside.First(), e.Message));
-            }
-        }
-        return ClusterTraffic.Of(answers, silent, query.Filter);
-    }
 }

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Fabric.Messages;
+using Fabric.Policy;
 using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Cli.Tests.Traffic;
@@ -67,5 +69,56 @@ public sealed class PolicySuggestionTests
         note => Assert.StartsWith("shop/web has no policy", note, StringComparison.Ordinal),
         note => Assert.Contains("virtual network blue", note, StringComparison.Ordinal));
 
-    private static PolicySuggestion Suggest(params TrafficFlow[] flows) => PolicySuggestion.Of(flows.Select(flow => Record(flow)), "shop", isAudited: false);
+    [Fact]
+    public void A_selector_excludes_another_workload_that_has_its_labels_or_says_that_it_can_not()
+    {
+        SeenPod[] idle = [Seen("ledger", "app=web,tier=db"), Seen("web-canary-1a-x", "app=web,pod-template-hash=1a")];
+
+        var suggestion = PolicySuggestion.Of([Record(Direct)], "shop", isAudited: false, idle, []);
+
+        const string Selector = """{"matchLabels":{"app":"web"},"matchExpressions":[{"key":"tier","operator":"NotIn","values":["db"]}]}""";
+        Assert.Equal(Selector, suggestion.Policies[1]["spec"]!["podSelector"]!.ToJsonString());
+        Assert.Equal(Selector, suggestion.Policies[0]["spec"]!["ingress"]![0]!["from"]![0]!["podSelector"]!.ToJsonString());
+        Assert.Collection(suggestion.Notes, note => Assert.Contains("shop/ledger has the label app=web too", note, StringComparison.Ordinal),
+            note => Assert.Contains("web-canary in namespace shop have the same labels", note, StringComparison.Ordinal));
+
+        static SeenPod Seen(string name, string labels) =>
+            new("shop", name, Workloads.Parse(labels), [], ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], Noon, Noon);
+    }
+
+    [Theory]
+    [InlineData("app=web,role=primary", "app=web,role=replica")]
+    [InlineData("app=web,run_id=a", "app=web,run_id=a")]
+    [InlineData("app=web,batch=2026-05-04", "app=web,batch=2026-05-04")]
+    public void Labels_that_change_between_pods_or_runs_are_not_selected_by(string one, string other) => Assert.Equal("""{"matchLabels":{"app":"web"}}""",
+        Suggest(Direct with { Source = Web with { Labels = one } }, Direct with { Source = Web with { Pod = "web-2", Labels = other } })
+            .Policies[1]["spec"]!["podSelector"]!.ToJsonString());
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_masqueraded_client_is_allowed_through_every_node_and_that_is_said(bool isClientKnown)
+    {
+        IpAddress[] gateways = [IpAddress.Parse("10.244.1.1"), IpAddress.Parse("10.244.2.1"), IpAddress.Parse("fd00:244:1::1")];
+        var flow = isClientKnown ? Direct with { Source = External("192.0.2.10"), TranslatedSource = gateways[0] }
+            : Direct with { Source = new TrafficEnd(gateways[1], TrafficEndKind.Node, B) };
+
+        var suggestion = PolicySuggestion.Of([Record(flow)], "shop", isAudited: false, [], gateways);
+
+        Assert.Equal(["10.244.1.1/32", "10.244.2.1/32", .. isClientKnown ? ["192.0.2.10/32"] : Array.Empty<string>()],
+            suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray().Select(peer => $"{peer!["ipBlock"]!["cidr"]}"));
+        Assert.StartsWith("db-observed: tcp/5432 is open to every client of a node port", suggestion.Notes.Single(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Denied_traffic_points_to_audit_mode_and_a_ClusterIP_gets_no_rule()
+    {
+        var suggestion = Suggest(Direct with { Egress = Denial }, new(Web, External($"{Service.Address}"), PolicyPort.Tcp, Service.Port) { Service = Service });
+
+        Assert.Empty(suggestion.Policies);
+        Assert.Contains(suggestion.Notes, note => note.EndsWith("kubectl annotate namespace shop fabric.cni.dev/audit=true", StringComparison.Ordinal));
+    }
+
+    private static PolicySuggestion Suggest(params TrafficFlow[] flows) =>
+        PolicySuggestion.Of([.. flows.Select(flow => Record(flow))], "shop", isAudited: false, [], []);
 }

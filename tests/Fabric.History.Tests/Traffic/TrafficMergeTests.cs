@@ -75,4 +75,25 @@ public sealed class TrafficMergeTests
         var found = TrafficMerge.Of(views.Where(r => filter.MayMatch(r.Flow))).Where(r => filter.Matches(r.Flow));
         Assert.Equal(Enumerable.Repeat(Direct with { Service = Service, Ingress = Denial }, expected), found.Select(r => r.Flow));
     }
+
+    [Fact]
+    public void Each_connection_keeps_the_verdicts_of_its_own_time_whenever_each_node_changes()
+    {
+        var (audit, random) = (Denial with { Verdict = TrafficVerdict.Audit }, new Random(8));
+        for (var round = 0; round < 200; round++)
+        {
+            var (egressFrom, ingressFrom, ingress) = (random.Next(1, 30), random.Next(1, 30), random.Next(2) == 0 ? audit : Denial);
+            var flows = Enumerable.Range(0, 30)
+                .Select(n => Direct with { Egress = n >= egressFrom ? audit : null, Ingress = n >= ingressFrom ? ingress : null })
+                .ToArray();
+
+            var merged = TrafficMerge.Of([.. SeenBy(A, flow => flow with { Ingress = null }), .. SeenBy(B, flow => flow with { Egress = null })]);
+
+            Assert.Equal(flows.CountBy(flow => flow).ToDictionary(), merged.ToDictionary(r => r.Flow, r => (int)r.Counts.Connections));
+
+            IEnumerable<TrafficRecord> SeenBy(NodeName node, Func<TrafficFlow, TrafficFlow> part) =>
+                flows.Select((flow, n) => Record(part(flow), 1, node, Noon.AddSeconds(n))).GroupBy(r => r.Flow)
+                    .Select(same => same.Aggregate((a, b) => a.Plus(b)));
+        }
+    }
 }

@@ -8,6 +8,7 @@ using Fabric.Node.Connections;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Node.Traffic;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
 using Microsoft.Extensions.Time.Testing;
 using static Fabric.History.Tests.Traffic.Flows;
 
@@ -96,6 +97,8 @@ public sealed class ConnectionCountTests
         "app.kubernetes.io/instance=a,app.kubernetes.io/name=db")]
     [InlineData("agent-k2j4d", "controller-revision-hash=x,pod-template-generation=3,k8s-app=agent", "agent", "k8s-app=agent")]
     [InlineData("backup-29461200-abcde", "job-name=backup-29461200,batch.kubernetes.io/controller-uid=1", "backup", null)]
+    [InlineData("etl-load-k3x9q", "dag_id=etl,task_id=load,run_id=manual,try_number=1,airflow-worker=7", "etl-load-k3x9q", "dag_id=etl,task_id=load")]
+    [InlineData("ci", "app=ci-7f9c2ab41d,tekton.dev/taskRun=ci-run,tekton.dev/task=build", "ci", "tekton.dev/task=build")]
     [InlineData("debug-1", "run=debug-1", "debug-1", "run=debug-1")]
     public void A_workload_is_named_and_selected_by_what_its_pods_share(string pod, string labels, string workload, string? selector)
     {

@@ -19,7 +19,8 @@ public sealed class TrafficGraphTests
     [Fact]
     public void Too_many_workloads_are_drawn_as_namespaces()
     {
-        var graph = TrafficGraph.Of([.. Enumerable.Range(1, 100).Select(n => Record(Direct with { Source = Pod($"app{n}-1", $"10.244.1.{n}", A, "apps") }))], false);
+        var graph = TrafficGraph.Of([.. Enumerable.Range(1, 100).Select(n => Record(Direct with { Source = Pod($"app{n}-1", $"10.244.1.{n}", A, "apps") }))],
+            null);
         Assert.Equal(("apps", "shop", 100), graph.Edges.Select(e => (e.From.Name, e.To.Name, e.Counts.Connections)).Single());
     }
 

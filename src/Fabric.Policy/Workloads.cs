@@ -1,9 +1,10 @@
+using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy;
 
 /// <summary>Derives a pod's workload from the labels that Kubernetes' controllers give their pods.</summary>
-internal static partial class Workloads
+public static partial class Workloads
 {
     /// <summary>Sets of labels that commonly identify a workload. The first set whose first label the pod has is used.</summary>
     private static readonly string[][] s_identifying =
@@ -34,10 +35,26 @@ internal static partial class Workloads
     /// <returns><c>KEY=VALUE,…</c>; null if the pod has no lasting label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)
     {
-        var keys = s_identifying.FirstOrDefault(set => labels.ContainsKey(set[0]))?.Where(labels.ContainsKey)
-            ?? labels.Keys.Where(key => !s_changing.Contains(key) && !key.StartsWith("batch.kubernetes.io/", StringComparison.Ordinal));
+        var lasting = labels.Where(label => !IsOfOneRun(label.Key, label.Value)).Select(label => label.Key).ToList();
+        var keys = s_identifying.FirstOrDefault(set => lasting.Contains(set[0]))?.Where(lasting.Contains) ?? lasting.Where(key => !s_changing.Contains(key));
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;
     }
+
+    /// <summary>The labels of a text that <see cref="SelectorOf"/> has written.</summary>
+    public static ImmutableSortedDictionary<string, string> Parse(string? selector) => (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
+        .Select(label => label.Split('=', 2)).DistinctBy(pair => pair[0])
+            .ToImmutableSortedDictionary(pair => pair[0], pair => pair[^1], StringComparer.Ordinal);
+
+    /// <summary>Whether a label will differ in the next run, as those that Airflow, Argo, Tekton, Spark and CI systems generate.</summary>
+    public static bool IsOfOneRun(string key, string value) => KeyOfOneRun().IsMatch(key) || GeneratedValue().IsMatch(value);
+
+    [GeneratedRegex(@"^batch\.kubernetes\.io/|^workflows\.argoproj\.io/(workflow|completed)$|^airflow[-_]|[a-z](Run|UID|Generation)$"
+        + @"|(?i:(^|[-_./])(uu?id|hash|digest|revision|timestamp|commit|sha|index|(run|build|job|exec|pipeline|try)[-_]?(id|number)))$")]
+    private static partial Regex KeyOfOneRun();
+
+    /// <summary>A time, a date, a hash, or the random suffix of a generated name.</summary>
+    [GeneratedRegex(@"\d{8}|\d{4}-\d\d-\d\d|(?<![a-z])(?=[a-f]*\d)[0-9a-f]{8,}(?![a-z])|-(?=[a-z]*\d)(?=\d*[a-z])[bcdfghjklmnpqrstvwxz24-9]{5}$")]
+    private static partial Regex GeneratedValue();
 
     /// <summary>A CronJob appends the scheduled time, in minutes since 1970, to the names of its Jobs.</summary>
     [GeneratedRegex(@"(?<=.)-\d{8}$")]

@@ -1,0 +1,48 @@
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>The journals and support bundles that <c>observe --journal</c> names, with the flow records beside them.</summary>
+internal sealed class OfflineTraffic : IDisposable
+{
+    private readonly Lazy<DirectoryInfo> _unpacked = new(() => Directory.CreateTempSubdirectory("fabric-observe-"));
+    private readonly List<(NodeName Node, string Journal)> _nodes = [];
+
+    public IEnumerable<string> Journals => _nodes.Select(node => node.Journal);
+
+    /// <exception cref="HistoryException">A file is missing, or neither a journal nor a support bundle.</exception>
+    /// <exception cref="CommandException">Two journals are of one node.</exception>
+    public async Task OpenAsync(string[] paths, CancellationToken cancellationToken)
+    {
+        foreach (var (index, path) in paths.Index())
+        {
+            foreach (var journal in SupportBundle.IsOne(path)
+                ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
+            {
+                await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+                var node = (await history.StateAsync(at: null, cancellationToken)).State.Agent?.Node ?? throw new HistoryException($"{path} names no node");
+                _nodes.Add(_nodes.Exists(other => other.Node == node)
+                    ? throw new CommandException(ExitCode.Usage, $"{path} has a second journal of {node}: give one for each node") : (node, journal));
+            }
+        }
+    }
+
+    /// <exception cref="CommandException">No node has records that can be read.</exception>
+    public ClusterTraffic Read(NodeName? only, TrafficQuery query, CancellationToken cancellationToken)
+    {
+        var nodes = _nodes.FindAll(node => only is null || node.Node == only);
+        var traffic = ClusterTraffic.Read(nodes, query, cancellationToken);
+        var silent = traffic.Silent.AddRange(nodes.Where(node => !File.Exists(TrafficFile.Beside(node.Journal)))
+            .Select(node => new SilentNode(node.Node, $"there is no {TrafficFile.Name} beside its journal")));
+        return traffic.Answered > 0 ? traffic with { Silent = silent }
+            : throw new CommandException(ExitCode.Wrong, silent is [var first, ..] ? $"no flow records of node {first.Node}: {first.Error}"
+                : $"none of the journals is of node {only}");
+    }
+
+    public void Dispose()
+    {
+        if (_unpacked.IsValueCreated)
+            _unpacked.Value.Delete(recursive: true);
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Cli;
+
+/// <summary>Finds label selectors that select a workload's future pods too, and no pod of another workload.</summary>
+internal sealed class WorkloadSelectors
+{
+    private readonly Dictionary<(string? Namespace, string? Workload), string?> _lasting;
+    private readonly ILookup<string?, Member> _byNamespace;
+
+    /// <param name="recorded">The named pods in flow records. They have only their identifying labels.</param>
+    /// <param name="known">Pods with all their labels, also those without traffic.</param>
+    public WorkloadSelectors(IEnumerable<TrafficEnd> recorded, IEnumerable<SeenPod> known)
+    {
+        // A label that differs between the pods of one workload, such as role=primary, can't select all of them.
+        var ends = recorded.Where(end => end.Namespace is not null).Distinct().ToList();
+        _lasting = ends.GroupBy(end => (end.Namespace, end.Workload)).ToDictionary(same => same.Key, same => Common(same.Select(end => end.Labels)));
+        _byNamespace = known.Select(pod => MemberOf(pod.Namespace, pod.Name, Workloads.NameOf(pod.Name, pod.Labels), pod.Labels))
+            .Concat(ends.Select(end => MemberOf(end.Namespace!, end.Pod!, end.Workload!, Workloads.Parse(end.Labels))))
+            .DistinctBy(pod => (pod.Namespace, pod.Name)).ToLookup(pod => (string?)pod.Namespace);
+    }
+
+    /// <returns><c>KEY=VALUE,…</c>; null if the pod's workload has no lasting label.</returns>
+    public string? LabelsOf(TrafficEnd pod) => _lasting.GetValueOrDefault((pod.Namespace, pod.Workload));
+
+    public static JsonObject MatchLabels(string labels) => new()
+    {
+        ["matchLabels"] = new JsonObject(Workloads.Parse(labels).Select(label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value))),
+    };
+
+    /// <summary>Selects by labels, without the other workloads that have these too.</summary>
+    /// <param name="note">Gets a sentence for each workload that the labels alone would select by mistake.</param>
+    public JsonObject Select(string ns, string labels, Action<string> note)
+    {
+        var wanted = Workloads.Parse(labels);
+        var matching = _byNamespace[ns].Where(pod => wanted.All(pod.Labels.Contains)).ToLookup(pod => pod.Identity == labels);
+        var own = matching[true].SelectMany(pod => pod.Labels).ToHashSet();
+        // Pods without a controller are named like their workload, and equal labels make them replicas.
+        if (matching[true].Where(pod => pod.Workload != pod.Name).Select(pod => pod.Workload).Distinct().Order().ToArray() is { Length: > 1 } same)
+            note($"{Words.List(same)} in namespace {ns} have the same labels {labels}, so each is allowed the traffic of all");
+        var excluded = new List<KeyValuePair<string, string>>();
+        foreach (var other in matching[false].DistinctBy(pod => (pod.Workload, pod.Identity)).OrderBy(pod => pod.Workload, StringComparer.Ordinal))
+        {
+            if (Workloads.Parse(other.Identity).FirstOrDefault(label => !own.Contains(label)) is { Key: not null } telling)
+            {
+                excluded.Add(telling);
+                note($"{ns}/{other.Workload} has the label {labels} too, and is excluded by {telling.Key}={telling.Value}; a new workload would not be");
+            }
+            else
+            {
+                note($"the selector {labels} also selects {ns}/{other.Workload}, and no lasting label tells them apart: give each a label of its own");
+            }
+        }
+        var selector = MatchLabels(labels);
+        if (excluded.Count > 0)
+        {
+            selector["matchExpressions"] = new JsonArray([.. excluded.Distinct().GroupBy(label => label.Key, label => (JsonNode)label.Value)
+                .Select(key => new JsonObject { ["key"] = key.Key, ["operator"] = "NotIn", ["values"] = new JsonArray([.. key]) })]);
+        }
+        return selector;
+    }
+
+    /// <summary>Records of earlier versions may have labels of one run, and a pod's first records may have none.</summary>
+    private static string? Common(IEnumerable<string?> selectors) => string.Join(',', selectors.OfType<string>().DefaultIfEmpty("")
+        .Select(selector => Workloads.Parse(selector).AsEnumerable()).Aggregate((a, b) => a.Intersect(b))
+        .Where(label => !Workloads.IsOfOneRun(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;
+
+    private Member MemberOf(string ns, string name, string workload, ImmutableSortedDictionary<string, string> labels) =>
+        new(ns, name, workload, labels, _lasting.TryGetValue((ns, workload), out var identity) ? identity : Workloads.SelectorOf(labels));
+
+    /// <param name="Identity">The labels that its own workload is selected by.</param>
+    private sealed record Member(string Namespace, string Name, string Workload, ImmutableSortedDictionary<string, string> Labels, string? Identity);
+}

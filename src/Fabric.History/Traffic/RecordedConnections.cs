@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.History;
+
+/// <summary>A node's flow records of the last day as its policies saw them: the connections that passed, by addresses and port.</summary>
+public static class RecordedConnections
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromDays(1);
+
+    /// <param name="isOpen">Whether a flow has a connection now.</param>
+    /// <param name="isWanted">Selects the pods whose connections are wanted; null for all.</param>
+    /// <exception cref="Actors.JournalException">The file is missing, damaged, or has a newer format.</exception>
+    public static ConnectionsAnswer Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<SeenPod, bool>? isWanted,
+        int limit, CancellationToken cancellationToken)
+    {
+        var since = now - s_period;
+        var traffic = TrafficReader.Read(path, node, new TrafficQuery(since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }, cancellationToken);
+        var (stored, begins) = TrafficReader.ReadPods(path, since);
+        var pods = WithPodsOfRecords(stored, traffic.Records, node);
+        var wanted = isWanted is null ? null : pods.Where(isWanted).SelectMany(p => p.Addresses.Concat(p.Attachments.Values.SelectMany(a => a))).ToHashSet();
+        var connections = (
+            from record in traffic.Records
+            where record.Flow.Verdict != TrafficVerdict.Denied
+            from connection in AsPoliciesSee(record.Flow)
+            where wanted is null || wanted.Contains(connection.Source) || wanted.Contains(connection.Target)
+            group record by (record.Flow.Network, Connection: connection) into same
+            let key = same.Key.Connection
+            select new SeenConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
+                same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow))) into seen
+            orderby seen.Open descending, seen.Last descending
+            select seen).ToList();
+        return new ConnectionsAnswer(now, node, begins < since ? since : begins ?? now, Fault: null, traffic.LeftOut + Math.Max(0, connections.Count - limit),
+            pods, [.. connections.Take(limit)]);
+    }
+
+    /// <summary>A pod's successor may have its name, so the addresses are part of the key.</summary>
+    public static string KeyOf(SeenPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
+
+    private static IEnumerable<PolicyConnection> AsPoliciesSee(TrafficFlow flow)
+    {
+        var (source, target) = (flow.Source, flow.Target);
+        // The unspecified address stands for many external ones.
+        if (source.Address.Bits == 0 && flow.TranslatedSource is null || target.Address.Bits == 0 || flow.IsExempt)
+            yield break;
+        if (flow.TranslatedSource is not { } translated || target.Kind != TrafficEndKind.Pod)
+        {
+            yield return new PolicyConnection(source.Address, target.Address, flow.Protocol, flow.Port);
+            yield break;
+        }
+        yield return new PolicyConnection(translated, target.Address, flow.Protocol, flow.Port);
+        if (source.Kind == TrafficEndKind.Pod && flow.Service is { Address: { } service } asked)
+            yield return new PolicyConnection(source.Address, service, flow.Protocol, asked.Port);
+    }
+
+    /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>
+    private static ImmutableArray<SeenPod> WithPodsOfRecords(List<SeenPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
+    {
+        var ends = (
+            from record in records
+            from end in new[] { record.Flow.Source, record.Flow.Target }
+            where end.Node == node && end.Pod is not null && record.Flow.Network is null
+            select (End: end, Record: record)).ToLookup(seen => (seen.End.Namespace, seen.End.Pod, seen.End.Address));
+        var known = stored.SelectMany(pod => pod.Addresses.Select(address => ((string?)pod.Namespace, (string?)pod.Name, address))).ToHashSet();
+        return
+        [
+            .. stored.Select(pod => pod with
+            {
+                First = pod.Addresses.SelectMany(address => ends[(pod.Namespace, pod.Name, address)]).Select(seen => seen.Record.First).Append(pod.First).Min(),
+            }),
+            .. from same in ends
+               where !known.Contains(same.Key)
+               let end = same.MaxBy(seen => seen.Record.Last).End
+               select new SeenPod(end.Namespace!, end.Pod!, Workloads.Parse(end.Labels), [end.Address],
+                   ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], same.Min(seen => seen.Record.First),
+                       same.Max(seen => seen.Record.Last)),
+        ];
+    }
+}

@@ -1,0 +1,94 @@
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Copies a node's flow records for a support bundle, also while its agent writes.</summary>
+public static class TrafficCopy
+{
+    /// <param name="since">Rounded down to the hour.</param>
+    /// <param name="redaction">Null keeps names and addresses.</param>
+    /// <exception cref="JournalException">The records can't be read or written. There is no copy then.</exception>
+    public static void Write(string path, string copy, DateTimeOffset since, Redaction? redaction)
+    {
+        try
+        {
+            using SqliteConnection from = TrafficFile.Open(path, isWriter: false), to = TrafficFile.Open(copy, isWriter: true);
+            from.Execute("BEGIN");
+            to.Execute("BEGIN");
+            var hour = TrafficFile.Floor(since.ToUnixTimeSeconds(), TrafficFile.Hour);
+            CopyPods(from, to, hour, redaction, path);
+            var ids = CopyFlows(from, to, hour, redaction, path);
+            CopyNumbers(from, to, $"total WHERE start >= {hour}", 12, (column, value) => column == 2 ? ids.GetValueOrDefault(value) : value);
+            CopyNumbers(from, to, $"note WHERE start >= {hour}", 5, (_, value) => value);
+            to.Execute("DELETE FROM meta");
+            CopyNumbers(from, to, "meta", 2, (_, value) => value);
+            to.Execute("COMMIT");
+            // One file, which can also be read from a folder that can't be written.
+            to.Execute("PRAGMA journal_mode = DELETE");
+        }
+        catch
+        {
+            TrafficFile.Delete(copy);
+            throw;
+        }
+    }
+
+    private static void CopyPods(SqliteConnection from, SqliteConnection to, long hour, Redaction? redaction, string path)
+    {
+        if (!TrafficFile.HasPods(from))
+            return;
+        using SqliteStatement select = from.PrepareOnce("SELECT json, first, last FROM pod WHERE last >= ?1 * 1000"),
+            insert = to.PrepareOnce("INSERT OR REPLACE INTO pod VALUES(?1, ?2, ?3, ?4)");
+        for (select.Bind(1, hour); select.Step();)
+        {
+            var json = Redact(select.Utf8(0).ToArray(), redaction, isPod: true, path);
+            insert.Bind(1, RecordedConnections.KeyOf(TrafficReader.Decode(json.Span, AdminJson.Default.SeenPod, path)))
+                .Bind(2, select.Int64(1)).Bind(3, select.Int64(2)).BindPinned(4, json).Run();
+        }
+    }
+
+    /// <returns>The new id of each flow. An id is a hash of the flow, so it would confirm a guess.</returns>
+    private static Dictionary<long, long> CopyFlows(SqliteConnection from, SqliteConnection to, long hour, Redaction? redaction, string path)
+    {
+        using SqliteStatement select = from.PrepareOnce("SELECT id, hour, json FROM flow WHERE hour >= ?1"),
+            insert = to.PrepareOnce("INSERT OR IGNORE INTO flow VALUES(?1, ?2, ?3)");
+        // A flow's reason may mention a name that only a later flow has as a field.
+        for (select.Bind(1, hour); redaction is not null && select.Step();)
+            Redact(select.Utf8(2).ToArray(), redaction, isPod: false, path);
+        select.Reset();
+        var ids = new Dictionary<long, long>();
+        for (select.Bind(1, hour); select.Step();)
+        {
+            var (id, json) = (select.Int64(0), Redact(select.Utf8(2).ToArray(), redaction, isPod: false, path));
+            insert.Bind(1, ids[id] = TrafficFile.IdOf(json.Span, isAllowed: (id & 1) == 0)).Bind(2, select.Int64(1)).BindPinned(3, json).Run();
+        }
+        return ids;
+    }
+
+    /// <param name="rows">A table's name, and the condition.</param>
+    private static void CopyNumbers(SqliteConnection from, SqliteConnection to, string rows, int columns, Func<int, long, long> map)
+    {
+        using SqliteStatement select = from.PrepareOnce($"SELECT * FROM {rows}"),
+            insert = to.PrepareOnce($"INSERT OR IGNORE INTO {rows.Split(' ')[0]} VALUES({string.Join(", ", Enumerable.Repeat('?', columns))})");
+        while (select.Step())
+        {
+            for (var column = 0; column < columns; column++)
+                insert.Bind(column + 1, map(column, select.Int64(column)));
+            insert.Run();
+        }
+    }
+
+    private static ReadOnlyMemory<byte> Redact(byte[] json, Redaction? redaction, bool isPod, string path)
+    {
+        try
+        {
+            return redaction?.RedactJson(json, isPod) ?? json;
+        }
+        catch (JsonException e)
+        {
+            throw new JournalException($"read {path}", "a record is damaged", isTransient: false, e) { IsDamage = true };
+        }
+    }
+}

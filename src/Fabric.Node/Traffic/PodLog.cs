@@ -1,0 +1,33 @@
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Node.Traffic;
+
+/// <summary>Decides when a pod is stored beside the flow records, so that a policy test can evaluate it after it is gone. One thread at a time.</summary>
+internal sealed class PodLog
+{
+    private static readonly TimeSpan s_renewal = TimeSpan.FromMinutes(1);
+
+    private Dictionary<PolicyPod, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
+    private Dictionary<string, SeenPod> _due = [];
+
+    public void Observe(IEnumerable<PolicyPod> pods, DateTimeOffset now)
+    {
+        var stored = new Dictionary<PolicyPod, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
+        foreach (var pod in pods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
+        {
+            if (!_stored.TryGetValue(pod, out var at) || now - at >= s_renewal)
+            {
+                var seen = new SeenPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
+                    [.. pod.Ports.Select(port => new SeenPort(port.Name, port.Port))], now, at = now);
+                _due[RecordedConnections.KeyOf(seen)] = seen;
+            }
+            stored[pod] = at;
+        }
+        _stored = stored;
+    }
+
+    /// <summary>The pods that are new, have changed, or were last stored a minute ago.</summary>
+    public IReadOnlyCollection<SeenPod> TakeDue() => Interlocked.Exchange(ref _due, []).Values;
+}

@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Node.Connections;
+using Fabric.Node.Tests.Pipeline;
+using Fabric.Node.Traffic;
+using Fabric.Policy;
+using Microsoft.Extensions.Time.Testing;
+using static Fabric.History.Tests.Traffic.Flows;
+
+namespace Fabric.Node.Tests.Traffic;
+
+public sealed class FlowNameTests
+{
+    [Fact]
+    public async Task A_connection_is_named_after_the_pod_that_had_the_address_at_its_own_time()
+    {
+        var (time, successor) = (new FakeTimeProvider(Noon), Db with { Pod = "cache-0" });
+        PodName[] pods = [new(null, Db)];
+        var namer = new FlowNamer(new RemotePodNames(
+            (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesAnswer([.. pods]), TrafficJson.Default.PodNamesAnswer)), time));
+        Assert.Equal(["db-0"], await NamesAsync((0, 0)));
+
+        time.Advance(TimeSpan.FromSeconds(10));
+        pods = [new(null, successor), new(null, Db) { GoneFor = TimeSpan.FromSeconds(6) }];
+
+        Assert.Equal(["db-0", null, "cache-0"], await NamesAsync((1, 3), (2, 8), (8, 10)));
+
+        async Task<IEnumerable<string?>> NamesAsync(params (int First, int Last)[] seconds) => (await namer.NameAsync(A,
+            [.. seconds.Select(s => Record(Direct with { Target = Unnamed(Db) }) with { First = Noon.AddSeconds(s.First), Last = Noon.AddSeconds(s.Last) })],
+            default)).Select(record => record.Flow.Target.Pod);
+    }
+
+    [Fact]
+    public void A_ClusterIP_is_no_external_target_and_no_policy_is_said_to_deny_it()
+    {
+        var isolated = new PodPolicies("shop", "web-1", null, IsClosed: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
+        var bridge = PolicyStates.BridgeOf(PipelineExample.Network) with { ServiceCidrs = [Cidr.Parse("10.96.0.0/12")] };
+        var state = PolicyStates.Of(bridge).With(PolicyState.Empty.Apply(1, new PoliciesChanged("", [], [], [], [], [isolated], [])));
+        var now = new NodeSnapshot(state, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web), AuditedPolicies.None);
+        var (resolver, clusterIp) = (new FlowResolver(A, []), Service.Address!.Value);
+
+        var toHost = Assert.Single(Resolve(new ConnectionKey((ushort)bridge.ConntrackZone, PolicyPort.Tcp, Web.Address, clusterIp, 80), new(1))).Flow;
+        Assert.Equal((false, TrafficVerdict.Allowed, false), (toHost.HasEndpoint, toHost.Verdict, resolver.IsTranslatedByHost(toHost)));
+
+        // After a restart, the host's entry is only listed, and is idle.
+        Assert.Empty(Resolve(new ConnectionKey(0, PolicyPort.Tcp, Web.Address, Db.Address, 5432) { Asked = (clusterIp, 80) }, default));
+        Assert.True(resolver.IsTranslatedByHost(toHost));
+
+        List<TrafficRecord> Resolve(ConnectionKey key, TrafficCounts counts) =>
+            [.. resolver.Resolve(new Dictionary<ConnectionKey, ConnectionSum> { [key] = new(Noon, Noon, counts) }, now)];
+    }
+}
