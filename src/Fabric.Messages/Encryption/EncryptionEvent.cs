@@ -35,7 +35,7 @@ public sealed record EncryptionInterrupted(string Finding, DateTimeOffset Since,
 {
     public const string Manifest = "encryption-interrupted/1";
 
-    public override string Summarize() => $"{Finding}{(AffectedPeers.IsEmpty ? "" : $" (to {Some(AffectedPeers, ", ")})")}";
+    public override string Summarize() => $"{Finding}{(AffectedPeers.IsEmpty ? "" : $" for {Some(AffectedPeers, ", ")}")}";
 }
 
 /// <summary>Another node whose keys this one accepts.</summary>
