@@ -2508,6 +2508,7 @@ spec:
             - -ec
             - |
               [ "$(grep '/run/openvswitch ' /proc/self/mountinfo | cut -d' ' -f3,4)" = "$(cat /tmp/mounted)" ]
+          failureThreshold: 5
           initialDelaySeconds: 10
           periodSeconds: 5
           timeoutSeconds: 30

@@ -94,6 +94,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 5
             timeoutSeconds: 30
+            # Later than ovsdb-server: the kubelet restarts one container at a time, and this one waits for the database.
+            failureThreshold: 5
           # The userspace datapath sends and receives tunnel packets only at a bridge that has the node's address. The NIC stays with the kernel, so
           # that the node does not depend on Open vSwitch. br-phy has a second copy of the address, and nftables forwards between the two.
           env:

@@ -94,6 +94,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 5
             timeoutSeconds: 30
+            # Later than ovsdb-server: the kubelet restarts one container at a time, and this one waits for the database.
+            failureThreshold: 5
           securityContext:
             # It loads a kernel module and makes devices.
             privileged: true
