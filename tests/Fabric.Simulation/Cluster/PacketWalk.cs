@@ -1,3 +1,4 @@
+using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Options;
@@ -51,7 +52,11 @@ internal sealed class PacketWalk(IReadOnlyList<SimulatedMachine> machines)
         if (verdict is not TraceVerdict.Sent { Outputs: [{ Packet: var sent } output] })
             return (at, verdict, false);
         if (output.Port == TunnelPort(at) && machines.FirstOrDefault(m => IpAddress.Parse(m.Spec.Vtep).Bits == sent[OxmField.TunDst]) is { } vtep)
-            return (vtep, Run(vtep, sent.With(OxmField.InPort, TunnelPort(vtep).Value).With(OxmField.TunSrc, IpAddress.Parse(at.Spec.Vtep).Bits)), false);
+        {
+            var arrived = sent.With(OxmField.InPort, TunnelPort(vtep).Value).With(OxmField.TunSrc, IpAddress.Parse(at.Spec.Vtep).Bits)
+                .With(OxmField.PktMark, at.WireGuard.Send(vtep.WireGuard) == Delivery.Encrypted ? DecryptedMark.Value : 0);
+            return (vtep, Run(vtep, arrived), false);
+        }
         if (!IsDirect(at, verdict))
             return (at, verdict, false);
         var destination = DestinationOf(sent);
