@@ -45,7 +45,7 @@ public sealed class FailureTests
     [InlineData("events", "--since", "soon")]
     [InlineData("events", "--limit", "0")]
     [InlineData("events", "--follow", "--until", "1m")]
-    [InlineData("events", "--journal", "/nonexistent.journal")]
+    [InlineData("observe", "--journal", "/var/lib/fabric/traffic.db")]
     [InlineData("events", "--journal", "/etc/hostname", "--follow")]
     [InlineData("ports", "--node", "no such node")]
     [InlineData("ports", "--node", "node-b", "--all-nodes")]
@@ -72,6 +72,25 @@ public sealed class FailureTests
 
         Assert.Equal((1, ""), (run.ExitCode, run.Stdout));
         Assert.Contains("no actor 'port/nobody' is in memory on node-a", run.Stderr, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("events")]
+    [InlineData("ports")]
+    [InlineData("policies")]
+    [InlineData("services")]
+    [InlineData("observe")]
+    [InlineData("diff", "1m")]
+    [InlineData("why", "default/a", "default/b")]
+    [InlineData("trace", "default/a", "default/b")]
+    [InlineData("journal", "info")]
+    [InlineData("journal", "check")]
+    public async Task A_missing_journal_is_code_1_for_every_command(params string[] command)
+    {
+        var run = await CliBinary.RunAsync("/nonexistent.sock", [.. command, "--journal", "/nonexistent/journal.db"]);
+
+        Assert.Equal((1, ""), (run.ExitCode, run.Stdout));
+        Assert.Contains("/nonexistent/journal.db", run.Stderr, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -24,7 +24,7 @@ internal static class WhyView
         }
         if (a.Flips.IsEmpty)
         {
-            output.Write(a.BeginsWithPod ? $"  the packet has been {(a.IsAnswered ? "answered" : "unanswered")} ever since both ends exist\n"
+            output.Write(a.BeginsWithPod ? $"  the packet has been {(a.IsAnswered ? "answered" : "unanswered")} for as long as both ends have existed\n"
                 : a.Before == a.Now ? $"  none of the {a.Events} events since then has changed that; look further back with --since\n"
                 : $"  the packet has been {(a.IsAnswered ? "answered" : "unanswered")} ever since\n");
         }

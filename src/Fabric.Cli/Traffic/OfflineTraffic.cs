@@ -17,6 +17,8 @@ internal sealed class OfflineTraffic : IDisposable
     {
         foreach (var (index, path) in paths.Index())
         {
+            if (Path.GetFileName(path) == TrafficFile.Name)
+                throw new CommandException(ExitCode.Usage, $"{path} does not name its node: give the journal beside it, and both are read");
             foreach (var journal in SupportBundle.IsOne(path)
                 ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
             {

@@ -1,8 +1,5 @@
 using Fabric.Actors;
-using Fabric.Datapath;
-using Fabric.Entities;
 using Fabric.Kubernetes;
-using Fabric.Linux;
 using Fabric.Node.Base;
 using Fabric.Node.Cluster;
 using Fabric.Node.Connections;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Policy;
-using Fabric.Ui.Journals;
 using Fabric.Ui.Traffic;
 
 namespace Fabric.Ui.Map;

@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using Fabric.Actors;
 using Fabric.Cli;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 

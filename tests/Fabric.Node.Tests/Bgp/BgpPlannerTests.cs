@@ -127,9 +127,9 @@ public sealed class BgpPlannerTests
     }
 
     [Theory]
-    [InlineData("new", "192.0.2.0/24", "new", true)]
-    [InlineData("new", "192.0.2.0/24", "old", false)]
-    [InlineData("old", "198.51.100.0/24", "old", true)]
+    [InlineData("new", "192.0.2.0-192.0.2.255", "new", true)]
+    [InlineData("new", "192.0.2.0-192.0.2.255", "old", false)]
+    [InlineData("old", "198.51.100.0-198.51.100.255", "old", true)]
     public void An_address_belongs_to_the_pool_that_has_it_now_and_is_reported_if_nothing_selects_it(string pool, string range, string selected, bool isSent)
     {
         var (address, initial) = (IpAddress.Parse("192.0.2.1"), new ClusterAddresses().Initial);

@@ -31,7 +31,7 @@ public sealed class YamlOptionsTests : IDisposable
     [Theory]
     [InlineData("- vni\n", ": the file must be a mapping of option names to values")]
     [InlineData("vni: 7\nmtu:\n  a: b\n", ", line 3: mtu must be a value or a list of values")]
-    [InlineData("vni: 7\nvni: 8\n", ", line 2: ")]
+    [InlineData("vni: 7\nvni: 8\n", ", line 2, column 1: ")]
     [InlineData("vni: 'open\n", ", line ")]
     public void A_mistake_is_named_with_file_and_line(string text, string message)
     {

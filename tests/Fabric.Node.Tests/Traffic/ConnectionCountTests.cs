@@ -4,7 +4,6 @@ using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Node.Connections;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Node.Traffic;
 using Fabric.Ovs.OpenFlow;
