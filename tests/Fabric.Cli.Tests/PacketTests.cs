@@ -141,4 +141,19 @@ public sealed class PacketTests : IAsyncLifetime
         Assert.Equal((2, ""), (run.ExitCode, run.Stdout));
         Assert.StartsWith("fabric: ", run.Stderr, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task Why_does_not_begin_with_a_failure_for_the_time_before_a_pod_existed()
+    {
+        await _a.AttachAsync("default/late");
+        string[] question = ["why", "default/web", "default/late", "--since", _whole, "--journal", _a.Path];
+
+        var (table, json) =
+            (await CliBinary.RunAsync("/nonexistent.sock", question), await CliBinary.RunAsync("/nonexistent.sock", [.. question, "-o", "json"]));
+
+        Assert.Equal(0, table.ExitCode);
+        Assert.DoesNotContain("✗", table.Stdout, StringComparison.Ordinal);
+        using var answer = JsonDocument.Parse(json.Stdout);
+        Assert.True(Assert.Single(answer.RootElement.GetProperty("flips").EnumerateArray()).GetProperty("isForBetter").GetBoolean());
+    }
 }

@@ -9,7 +9,9 @@ internal static class WhyView
     public static void Write(WhyAnswer a, bool hasAllNodes, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
-        output.Write($"{a.Question}\n\n{Mark(a.WasAnswered)} {Words.Time(a.Since, now)}  {a.Before}\n");
+        output.Write($"{a.Question}\n\n");
+        if (!a.BeginsWithFlip)
+            output.Write($"{Mark(a.WasAnswered)} {Words.Time(a.Since, now)}  {a.Before}\n");
         foreach (var flip in a.Flips)
         {
             output.Write(flip.WasBrief

@@ -29,6 +29,9 @@ public sealed record VerdictStory(
     /// <summary>Since when <see cref="First"/> holds, if the packet's ends did not exist at the beginning; else null.</summary>
     public DateTimeOffset? BeginsAt { get; init; }
 
+    /// <summary>Whether an end did not exist until the first flip.</summary>
+    public bool BeginsWithFlip { get; init; }
+
     /// <summary>When it ends; null: with the journals.</summary>
     public DateTimeOffset? Until { get; init; }
 

@@ -54,7 +54,7 @@ public static class Verdicts
         var (last, events) = (first, 0L);
         // Whether the last verdict in the story is that an end does not exist.
         var isAbsent = IsAbsent(first, nodes);
-        var (lastSince, beginsAt) = (began, (DateTimeOffset?)null);
+        var (lastSince, beginsAt, beginsWithFlip) = (began, (DateTimeOffset?)null, false);
         var askedService = first.Service is not null;
         while (Earliest(timelines) is { } timeline)
         {
@@ -75,13 +75,14 @@ public static class Verdicts
             }
             var now = await exchanges.SendAsync(after, question, cancellationToken);
             var appears = isAbsent && !IsAbsent(now, after);
-            // The story begins when both ends exist. A new pod's first denial may have another reason for a moment, until its policies are known.
-            if (flips.Count == 0 && (appears || !now.IsAnswered && !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_settling))
+            // A new pod's first denial begins the story. It may have another reason for a moment, until the pod's policies are known.
+            if (flips.Count == 0 && !now.IsAnswered && (appears || !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_settling))
             {
                 (first, beginsAt, isAbsent) = (now, beginsAt ?? e.Envelope.Hlc.Time, false);
             }
             else if (appears || now.IsAnswered != last.IsAnswered)
             {
+                beginsWithFlip |= appears && flips.Count == 0;
                 flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, now, nodes, after, WasBrief: false));
                 isAbsent = IsAbsent(now, after);
             }
@@ -94,7 +95,7 @@ public static class Verdicts
             gaps.InsertRange(0, timelines.Select(t => t.WithoutServices).OfType<HistoryGap>());
         var story = new VerdictStory(question, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
         return flips.Count == 0 && beginsAt is not null && last.HasEnds
-            ? story with { First = last, BeginsAt = lastSince } : story with { BeginsAt = beginsAt };
+            ? story with { First = last, BeginsAt = lastSince } : story with { BeginsAt = beginsAt, BeginsWithFlip = beginsWithFlip };
     }
 
     /// <summary>Whether an end does not exist, or is a pod whose flows are not there yet.</summary>

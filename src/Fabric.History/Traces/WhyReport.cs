@@ -26,6 +26,7 @@ public static class WhyReport
         {
             Until = story.Until,
             BeginsWithPod = story.BeginsAt is not null,
+            BeginsWithFlip = story.BeginsWithFlip,
         };
     }
 }
@@ -42,9 +43,13 @@ public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Bef
     /// <summary>The end of the time that was looked at; null: the journals' end.</summary>
     public DateTimeOffset? Until { get; init; }
 
-    /// <summary>Whether an end did not exist at the beginning of the time that was looked at.</summary>
+    /// <summary>Whether an end did not exist before <see cref="Since"/>.</summary>
     [JsonIgnore]
     public bool BeginsWithPod { get; init; }
+
+    /// <summary>Whether an end did not exist before the first flip, so that <see cref="Before"/> is no failure.</summary>
+    [JsonIgnore]
+    public bool BeginsWithFlip { get; init; }
 }
 
 /// <summary>An event that changed the verdict.</summary>
