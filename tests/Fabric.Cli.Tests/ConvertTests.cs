@@ -56,13 +56,13 @@ public sealed class ConvertTests
                 + """[{"key":"fabric.cni.dev/peer","operator":"In","values":["tor"]}]},"communities":["65535:65282","1:2:3"]}""",
             ],
             conversion.Run().Skip(1).Select(made => made["spec"]!.ToJsonString()));
-        Assert.Empty(conversion.Warnings.Concat(conversion.Errors));
+        Assert.Equal(["BFDProfile fast: receiveInterval and transmitInterval both become 150 ms"], conversion.Warnings.Concat(conversion.Errors));
     }
 
     [Theory]
     [InlineData("BGPPeer", "myASN: 1, password: hunter2", "only from Secrets")]
     [InlineData("BGPPeer", "myASN: 1, vrf: red", "VRF")]
-    [InlineData("BGPPeer", "myASN: 1, bfdProfile: fast", "BFDProfile fast is not in the input")]
+    [InlineData("BGPPeer", "myASN: 1, peerAddress: 10.0.0.1, bfdProfile: fast", "BFDProfile fast is not in the input")]
     [InlineData("BGPAdvertisement", "aggregationLength: 24", "single addresses")]
     [InlineData("BGPAdvertisement", "communities: [quiet]", "'quiet' is not the name of a Community")]
     public void A_BGP_object_without_an_equivalent_is_left_out_and_named(string kind, string spec, string reason)

@@ -63,9 +63,10 @@ public sealed class PolicySuggestionTests
 
     [Fact]
     public void What_a_policy_cannot_say_is_named() => Assert.Collection(
-        Suggest(Direct with { Protocol = 1, Port = 0, Source = Web with { Labels = null } }, Direct with { Network = new NetworkName("blue") }).Notes,
+        Suggest(Direct with { Protocol = 1, Port = 0, Source = Web with { Labels = null } }, Direct with { Source = Db, Network = new NetworkName("blue") })
+            .Notes,
         note => Assert.StartsWith("db-observed: a rule has no ports", note, StringComparison.Ordinal),
-        note => Assert.Equal("db-observed: shop/web has no label, so its whole namespace is allowed", note),
+        note => Assert.Equal("db-observed: shop/web has no lasting label, so its whole namespace is allowed", note),
         note => Assert.StartsWith("shop/web has no policy", note, StringComparison.Ordinal),
         note => Assert.Contains("virtual network blue", note, StringComparison.Ordinal));
 
