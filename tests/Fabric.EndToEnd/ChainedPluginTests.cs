@@ -1,9 +1,6 @@
 using System.Text.Json.Nodes;
-using Fabric.Datapath.Drivers;
 using Fabric.Lab;
-using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Node.Install;
 
 namespace Fabric.EndToEnd;
 
@@ -94,39 +91,6 @@ public sealed class ChainedPluginTests(CniLab lab)
         Assert.Contains($"{pod.Address}:80", lab.First.Namespace.Run("iptables-save", "-t", "nat"), StringComparison.Ordinal);
         await CheckAsync(pod, result);
         portmap.Del(result);
-    });
-
-    /// <summary>Of NAT chains with one priority the newest runs first, so portmap's comes before that of kube-proxy's mode nftables.</summary>
-    [SkippableFact]
-    public Task Portmap_as_the_agent_configures_it_leaves_a_virtual_IP_to_its_Service() => lab.TestAsync(async () =>
-    {
-        const string Address = "10.90.0.101";
-        using Pod endpoint = await lab.First.AddPodAsync(), pod = await lab.First.AddPodAsync();
-        using IDisposable service = LabTraffic.Serve(endpoint.Namespace, 80, "service"), hostPort = LabTraffic.Serve(pod.Namespace, 80, "host-port");
-        using var node = NetworkNamespace.Open(lab.First.Namespace.NetnsPath);
-        using var addresses = node.Run(() => new LinuxFloatingAddresses([IpAddress.From(lab.First.Lab.Address)], TimeProvider.System, _ => { }));
-        await addresses.HoldAsync([new VirtualIp(IpAddress.Parse(Address), null)], IFloatingAddresses.Longest, default);
-        // One step later has the effect of being older.
-        lab.First.Namespace.Run("nft",
-            $"table ip fab-t {{ chain proxy {{ type nat hook prerouting priority -99; ip daddr {Address} tcp dport 18081 dnat to {endpoint.Address}:80; }}; }}");
-        var entry = Conflist.Of("", ["1.0.0"], null, [], hasIptables: true)["plugins"]![1]!.DeepClone();
-        entry["runtimeConfig"] = JsonNode.Parse("""{"portMappings":[{"hostPort":18081,"containerPort":80,"protocol":"tcp"}]}""");
-        var portmap = new ReferencePlugin(pod, "portmap") { Extra = entry.ToJsonString() };
-        var result = portmap.Add(pod.Added!.Json);
-        try
-        {
-            ServiceLab.MakeOutside(lab.Underlay);
-            Assert.StartsWith("host-port ", await AskAsync($"{lab.First.Lab.Address}"), StringComparison.Ordinal);
-            Assert.StartsWith("service ", await AskAsync(Address), StringComparison.Ordinal);
-        }
-        finally
-        {
-            portmap.Del(result);
-            lab.First.Namespace.Run("nft", "delete table ip fab-t");
-            await addresses.HoldAsync([], IFloatingAddresses.Longest, default);
-        }
-
-        Task<string?> AskAsync(string address) => LabTraffic.AskAsync(lab.Underlay.Namespace, address, 18081, ServiceLab.Outside);
     });
 
     [SkippableFact]

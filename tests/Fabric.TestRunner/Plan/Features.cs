@@ -9,7 +9,7 @@ internal static class Features
     public static IReadOnlyDictionary<string, string[]> Classes { get; } = new SortedDictionary<string, string[]>(StringComparer.Ordinal)
     {
         ["bgp"] = ["*Bgp*", "*RoutingSimulation"],
-        ["cni"] = ["Cni*", "*Delegat*", "ChainedPlugin", "PrevResult", "*Attachment*", "PodTraffic"],
+        ["cni"] = ["Cni*", "*Delegat*", "Chained*", "PrevResult", "*Attachment*", "PodTraffic"],
         ["egress"] = ["*Egress*", "KubeProxyNftables"],
         ["encryption"] = ["*Encrypt*"],
         ["flannel"] = ["*Flannel*"],
