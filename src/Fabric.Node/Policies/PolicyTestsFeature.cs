@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Policies;
 
-internal static class ConnectionsFeature
+internal static class PolicyTestsFeature
 {
     /// <summary>Tests policies against the flow records before they are applied.</summary>
     public static IServiceCollection AddPolicyTests(this IServiceCollection services) => services
