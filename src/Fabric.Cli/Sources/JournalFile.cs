@@ -8,8 +8,7 @@ namespace Fabric.Cli;
 /// <summary>Answers queries for events from a journal file, whether or not an agent is writing it.</summary>
 internal static class JournalFile
 {
-    /// <exception cref="CommandException">The file is not there.</exception>
-    /// <exception cref="HistoryException">The journal is empty.</exception>
+    /// <exception cref="HistoryException">The journal is missing or empty.</exception>
     /// <exception cref="JournalException">It is no journal, or damaged.</exception>
     public static async IAsyncEnumerable<EventEntry> ReadAsync(
         string path, EventQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)

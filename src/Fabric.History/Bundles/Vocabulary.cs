@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Fabric.History;
 
 /// <summary>The words of Fabric's own code and of the programs that it works with. Redaction replaces every name that has another word in it.</summary>
-/// <remarks>A list of what may stay also protects the fields and messages that nobody has thought of. <c>make docs</c> writes the generated part.</remarks>
+/// <remarks>An allowlist also protects fields and messages that are added later. <c>make docs</c> writes the generated part.</remarks>
 internal static partial class Vocabulary
 {
     private static readonly FrozenSet<string> s_words = Read("vocabulary.txt").Concat(Read("vocabulary.generated.txt"))

@@ -63,7 +63,6 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
     private static List<Func<string, (string Field, string? Text)>> PeersIn(string yaml)
     {
         const string Field = $"{Prefix}peers";
-        // The parser recurses, so deep nesting would overflow the stack.
         if (yaml.Length > MaxPeersBytes)
             throw new FormatException($"{Field} must be a flat YAML list of at most {MaxPeersBytes} bytes");
         return Load(yaml) is [{ RootNode: YamlSequenceNode list }] && list.All(item => item is YamlMappingNode)
