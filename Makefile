@@ -28,11 +28,12 @@ endif
 BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui
 
 # A project's sources, and its folders: a folder's time changes when a file in it is added or deleted.
-sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
+sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.props' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
 COMMON := global.json Directory.Build.props Directory.Build.targets Directory.Packages.props
 # The programs name their commit. This file changes when that does.
 COMMIT := out/.commit
-SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.Policy src/Fabric.Services src/Fabric.History src/Fabric.Ovs src/Fabric.Linux
+SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.Policy src/Fabric.Services src/Fabric.History src/Fabric.Ovs src/Fabric.Linux \
+	src/Fabric.CommandLine src/Features
 # One file, compiled ahead (PublishReadyToRun in the projects). It runs on the .NET runtime in the folder dotnet beside it, which image and
 # package bring along, and where there is none on the machine's.
 PUBLISH := -c Release -v q --nologo $(TARGET) --self-contained false -p:PublishDocumentationFiles=false \
@@ -71,7 +72,7 @@ $(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON) 
 	@$(STEP) 'building $@ (native, static)' dotnet publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
 	@install -m 755 $(OUT)/.fabric-cni/fabric-cni $@
 
-$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) Makefile
+$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Agent src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) Makefile
 	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(PUBLISH) -o $(OUT)/.fabric-node
 	@install -m 755 $(OUT)/.fabric-node/fabric-node $@
 

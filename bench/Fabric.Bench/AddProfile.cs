@@ -1,7 +1,7 @@
+using Fabric.Agent.Base;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Bench;
 

@@ -1,8 +1,8 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Fabric.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,9 +1,9 @@
 using System.Net;
-using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.TestSetup;
 
 namespace Fabric.Bench;
 
@@ -81,7 +81,7 @@ internal static class DatapathBenchmark
         var bridge = PolicyNode.Configuration().Bridge;
         ovs.AddBridge(bridge);
         await using var connection = await OpenFlowConnection.ConnectAsync("unix:" + ovs.ManagementSocket(bridge), TimeProvider.System);
-        FlowMod[] flows = [.. new FeatureSet().NewFlowPlan().For(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
+        FlowMod[] flows = [.. AgentTestOptions.NewFlowPlan().For(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
         await connection.ApplyBundleAsync(flows);
         return flows.Length;
     }

@@ -1,13 +1,13 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Agent;
-using Fabric.Node.Base;
+using Fabric.TestSetup;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bench;
@@ -52,7 +52,7 @@ internal static class FlowChangeBenchmark
         host.Register(new Tunnel(), journal);
         host.Register(new FlowRecorder(), journal);
         var fold = new NodeFold(journal, NodeEvents.Catalog, clock);
-        var reconciler = new Reconciler(bridge, fold, new FeatureSet().NewFlowPlan(), host, TimeProvider.System, reports);
+        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
         var (flows, recorded) = (0, new TaskCompletionSource());
         fold.Changed += () =>
         {

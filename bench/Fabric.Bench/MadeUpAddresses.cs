@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 
 namespace Fabric.Bench;
 

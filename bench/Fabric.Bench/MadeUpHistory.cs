@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.TestSetup;
 
 namespace Fabric.Bench;
 
@@ -29,7 +29,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
     private readonly MadeUpTime _time = new();
     private readonly HlcClock _clock;
     private readonly NodeFold _fold;
-    private readonly FlowPlan _plan = new FeatureSet().NewFlowPlan();
+    private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan();
     private readonly Dictionary<PersistenceId, long> _heads = [];
     private readonly List<(long Ready, Pod[] Pods)> _batches = [];
     private readonly CancellationTokenSource _end = new();

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Policy;
+using Fabric.TestSetup;
 
 namespace Fabric.Bench;
 
@@ -40,11 +40,11 @@ internal static class PolicyBenchmark
         node.State = node.State.With(node.State.Policies.Apply(1, change));
         var kept = Live();
         began = Stopwatch.GetTimestamp();
-        var flows = node.State is var state ? FlowsOf(new FeatureSet().NewFlowPlan(), state) : 0;
+        var flows = node.State is var state ? FlowsOf(AgentTestOptions.NewFlowPlan(), state) : 0;
         var planned = Stopwatch.GetElapsedTime(began);
         if (!isMeasured)
             return node;
-        var without = FlowsOf(new FeatureSet().NewFlowPlan(), node.State.With(PolicyState.Empty));
+        var without = FlowsOf(AgentTestOptions.NewFlowPlan(), node.State.With(PolicyState.Empty));
         Add($"{policies.Count:n0} policies: read and compile for a node of 100 pods", "ms", compiled.TotalMilliseconds);
         Add("  plan their flows", "ms", planned.TotalMilliseconds);
         Add("  flows for policies", "flows", flows - without);
@@ -59,7 +59,7 @@ internal static class PolicyBenchmark
 
     private static void ChangePolicies(Results results, PolicyNode node, int rounds)
     {
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         FlowsOf(plan, node.State);
         var samples = new Samples();
         for (var round = -20; round < rounds; round++)

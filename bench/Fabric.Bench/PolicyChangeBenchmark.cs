@@ -1,13 +1,14 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Features;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Agent;
-using Fabric.Node.Base;
+using Fabric.TestSetup;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bench;
@@ -53,9 +54,9 @@ internal static class PolicyChangeBenchmark
         await host.AskAsync(Fabric.Entities.Bridge.Id("br-fabric"), new Fabric.Entities.Bridge.Command.Configure(PolicyNode.Configuration()), Context());
         // The pods are in a snapshot, as after a restart: their interfaces don't exist, but their flows do.
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(node.State with { Ordering = journal.LastOrdering, Hlc = clock.Next().Hlc }), default);
-        var fold = new NodeFold(journal, NodeEvents.Catalog, clock, FeatureSet.Causes);
+        var fold = new NodeFold(journal, NodeEvents.Catalog, clock, AgentFeature.AllCauses);
         await fold.LoadAsync(default);
-        var reconciler = new Reconciler(bridge, fold, new FeatureSet().NewFlowPlan(), host, TimeProvider.System, reports);
+        var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
         var (flows, recorded) = (fold.State.Flows, new TaskCompletionSource());
         fold.Changed += () =>
         {

@@ -1,3 +1,5 @@
+using Fabric.CommandLine;
+
 namespace Fabric.Cli;
 
 /// <summary>

@@ -1,3 +1,4 @@
 using Fabric.Cli;
 
+CliFeatures.Install();
 return await FabricCommand.RunAsync(args);

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine;
 
 /// <summary>Chooses the agent's pod in which <c>kubectl fabric</c> runs a command.</summary>
 /// <remarks>The pod of a dead node stays Running, and for most of a minute also Ready. So the first one that answers is taken.</remarks>

@@ -1,7 +1,7 @@
-namespace Fabric.Cli;
+namespace Fabric.CommandLine;
 
 /// <summary>The command's exit codes, for scripts.</summary>
-internal static class ExitCode
+public static class ExitCode
 {
     public const int Ok = 0;
 

@@ -3,10 +3,10 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine;
 
 /// <summary>Runs kubectl with the options by which the user has chosen cluster and identity.</summary>
-internal sealed class Kubectl(ImmutableArray<string> options)
+public sealed class Kubectl(ImmutableArray<string> options)
 {
     /// <summary>Those of kubectl's global options that take a value and concern the connection. No command of Fabric has one of these names.</summary>
     private static readonly string[] s_names =

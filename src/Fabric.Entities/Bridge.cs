@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -26,7 +26,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         {
         }
 
-        /// <remarks>The node's own addresses, the direct MTU and the room for encryption stay as they are.</remarks>
+        /// <remarks>The node's own addresses, the direct MTU and the reserved bytes stay as they are.</remarks>
         public sealed record Configure(BridgeEvent.BridgeConfigured Wanted) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>
@@ -35,8 +35,8 @@ public sealed class Bridge : IEntity<Bridge.State>
         /// <param name="MtuBytes">As <see cref="BridgeEvent.BridgeConfigured.DirectMtuBytes"/>.</param>
         public sealed record SetDirectMtu(int? MtuBytes) : Command;
 
-        /// <param name="Bytes">As <see cref="BridgeEvent.BridgeConfigured.EncryptionOverheadBytes"/>.</param>
-        public sealed record SetEncryptionOverhead(int Bytes) : Command;
+        /// <param name="Bytes">As <see cref="BridgeEvent.BridgeConfigured.ReservedBytes"/>.</param>
+        public sealed record ReserveBytes(int Bytes) : Command;
 
         /// <param name="Number">The number that the port has already; null for any.</param>
         public sealed record TakeOfPort(AttachmentId Attachment, OfPort? Number = null) : Command;
@@ -71,10 +71,10 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Configure configure => Configure(state, WithOverhead(
+        Command.Configure configure => Configure(state, WithReserve(
             configure.Wanted with { NodeAddresses = state.Configured?.NodeAddresses, DirectMtuBytes = state.Configured?.DirectMtuBytes },
-            state.Configured?.EncryptionOverheadBytes ?? 0)),
-        Command.SetEncryptionOverhead set => Configure(state, state.Configured is { } bridge ? WithOverhead(bridge, set.Bytes) : null),
+            state.Configured?.ReservedBytes ?? 0)),
+        Command.ReserveBytes set => Configure(state, state.Configured is { } bridge ? WithReserve(bridge, set.Bytes) : null),
         Command.SetDirectMtu set => Configure(state, state.Configured is { } bridge ? bridge with { DirectMtuBytes = set.MtuBytes } : null),
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
             ? configured with { NodeAddresses = set.Addresses.IsEmpty ? null : set.Addresses }
@@ -107,8 +107,8 @@ public sealed class Bridge : IEntity<Bridge.State>
         ? Decision.AcceptAndReply(new Reply.Configured())
         : Decision.AcceptAndReply(new Reply.Configured(), wanted);
 
-    private static BridgeEvent.BridgeConfigured WithOverhead(BridgeEvent.BridgeConfigured bridge, int bytes) =>
-        bridge with { MtuBytes = bridge.MtuBytes + bridge.EncryptionOverheadBytes - bytes, EncryptionOverheadBytes = bytes };
+    private static BridgeEvent.BridgeConfigured WithReserve(BridgeEvent.BridgeConfigured bridge, int bytes) =>
+        bridge with { MtuBytes = bridge.MtuBytes + bridge.ReservedBytes - bytes, ReservedBytes = bytes };
 
     private static Decision Take(Allocator<OfPort> allocator, AttachmentId attachment, DateTimeOffset at)
     {

@@ -4,7 +4,8 @@ using Fabric.Messages;
 namespace Fabric.Entities;
 
 /// <summary>A feature's part of <see cref="NodeState"/>: an immutable value that is folded over the same events.</summary>
-public interface IStateSlice
+/// <remarks>A feature contributes the value that it has before the first event.</remarks>
+public interface IStateSlice : IContribution
 {
     /// <summary>Its property in the state's snapshot, which is a storage format. Null if the feature stores it elsewhere.</summary>
     (string Name, JsonTypeInfo Type)? Stored { get; }

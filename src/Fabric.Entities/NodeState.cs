@@ -44,11 +44,19 @@ public sealed record NodeState(
         init => field = value ?? ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>.Empty;
     } = ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>.Empty;
 
-    /// <summary>The features' parts of the state, in the order of <see cref="StateSlices.Initial"/>.</summary>
-    internal ImmutableArray<IStateSlice> Slices { get; private init; } = StateSlices.Initial;
+    /// <summary>The features' parts of the state, in the order of their installation.</summary>
+    internal ImmutableArray<IStateSlice> Slices { get; private init; } = [.. InstalledFeatures.Of<IStateSlice>()];
 
     /// <summary>Null if the bridge's flows are not known to differ from the programmed ones.</summary>
     public FlowDrift? Drift { get; init; }
+
+    /// <summary>Null in a program without such a feature.</summary>
+    [JsonIgnore]
+    public IServiceProxyState? ServiceProxy => Slices.OfType<IServiceProxyState>().FirstOrDefault();
+
+    /// <summary>The clients whose connections to Services the bridge translates. kube-proxy serves the others.</summary>
+    [JsonIgnore]
+    public ServiceScope ProxyScope => ServiceProxy?.Scope ?? ServiceScope.Off;
 
     private static readonly AddressPool PoolEntity = new();
     private static readonly Bridge BridgeEntity = new();
@@ -156,7 +164,7 @@ public sealed record NodeState(
             if (Slices[at].GetType() == slice)
                 return at;
         }
-        throw new InvalidOperationException($"{slice.Name} is not registered in {nameof(StateSlices)}");
+        throw new InvalidOperationException($"{slice.Name} is not installed: add its feature to the program's list");
     }
 
     private NodeState ApplyPort(PersistenceId stream, PortEvent e)

@@ -1,18 +1,17 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
 namespace Fabric.History;
 
-/// <summary>The features that contribute to <c>trace</c>, <c>why</c>, <c>diff</c>, <c>ports</c> and <c>verify</c>.</summary>
-/// <remarks>The list does not depend on the agent's options, because a journal may come from any node.</remarks>
-internal static class HistoryFeatures
+/// <summary>The features that are not projects of their own.</summary>
+public static class HistoryFeatures
 {
-    private static readonly object[] All =
+    public static IContribution[] ForJournals() =>
     [
-        new PolicyHistory(),
-        new ServiceFlowOwner(),
-        new EgressHistory(), new EgressTrace(),
-        new RoutingHistory(), new BgpHistory(),
-        new EncryptionHistory(),
+        new PolicyEvents(), PolicyState.Empty, new PolicyHistory(),
+        new EgressEvents(), EgressState.Empty, new EgressHistory(), new EgressTrace(),
+        new ServiceEvents(), ServiceState.Empty, new ServiceFlowOwner(),
+        new BgpEvents(), BgpState.Empty, new BgpHistory(),
         new OvsCniHistory(),
     ];
-
-    public static IEnumerable<T> Of<T>() => All.OfType<T>();
 }

@@ -1,13 +1,15 @@
 using System.CommandLine;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.Node.Agent;
 using Fabric.Node.Checks;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+
+AgentFeatures.Install();
 
 var config = new Option<string?>("--config")
 {
@@ -72,7 +74,7 @@ var checks = new CheckCommands(ThisVersion.Text, TimeProvider.System);
 root.Subcommands.Add(checks.Check());
 root.Subcommands.Add(checks.DryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
-root.Subcommands.Add(UninstallCommand.Create(AgentFeatures.Cleanups, TimeProvider.System));
+root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
 // The command line's own signal handling would end the process after two seconds, while the agent still tells the cluster that it stops.
 return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
 

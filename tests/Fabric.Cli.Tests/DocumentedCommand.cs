@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Text;
 using System.Text.RegularExpressions;
+using Fabric.CommandLine;
 
 namespace Fabric.Cli.Tests;
 

@@ -1,3 +1,5 @@
+using Fabric.CommandLine;
+
 namespace Fabric.Cli.Tests;
 
 /// <summary>Whatever the documents tell a reader to type, the command takes.</summary>

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using Fabric.Agent.Endpoints;
+using Fabric.CommandLine.Sources;
+using Fabric.Encryption;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.History.Tests;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Cli.Tests;

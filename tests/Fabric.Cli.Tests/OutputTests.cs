@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
 using Fabric.Node.Tests;
 
 namespace Fabric.Cli.Tests;

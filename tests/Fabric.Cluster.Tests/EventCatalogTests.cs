@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Encryption;
 using Fabric.Messages;
 
 namespace Fabric.Cluster.Tests;

@@ -7,6 +7,7 @@ using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.Messages;
 using Fabric.Messages.Tests;
+using Fabric.Routing;
 
 namespace Fabric.History.Tests;
 

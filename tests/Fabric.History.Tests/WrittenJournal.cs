@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.TestSetup;
 
 namespace Fabric.History.Tests;
 
@@ -14,7 +14,7 @@ internal sealed class WrittenJournal : IAsyncDisposable
     private readonly SqliteNodeJournal _journal;
     private readonly NodeName _node;
     private readonly Dictionary<PersistenceId, long> _heads = [];
-    private readonly FlowPlan _plan = new FeatureSet().NewFlowPlan();
+    private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan();
     private readonly ProgrammedFlows _programmed = new();
     private long _commits;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -36,7 +37,7 @@ public sealed class IncrementalTests
 
             var (fresh, peers) = FromScratch();
             var restart = fresh.ChangeFrom(state, "a restart");
-            Assert.True(restart.IsEmpty, $"after change {change} a restarted agent finds another state: {restart.ToPayload()}");
+            Assert.True(restart.IsEmpty, $"after change {change} a restarted agent finds another state: {JsonSerializer.Serialize(restart, PolicyJson.Default.PoliciesChanged)}");
             var expected = PolicyState.Empty.Apply(change, fresh.ChangeFrom(PolicyState.Empty, "from scratch"));
             Assert.Equal(Text(expected), Text(state));
             Assert.All(_node.Followed, selector => Assert.Equal(peers.Members(selector), _peers.Members(selector)));

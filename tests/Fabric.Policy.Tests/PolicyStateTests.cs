@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -18,7 +19,7 @@ public sealed class PolicyStateTests
     {
         var change = new PoliciesChanged("NetworkPolicy default/db changed", [Rule], [3],
             [new PeerSetChanged("pods app=web", [Peer("10.244.1.5/32"), Peer("fd00::5/128 tcp/8080")], [Peer("10.244.1.4/32")])], ["old"], [Pod], ["default/gone"]);
-        var read = PoliciesChanged.FromPayload(change.ToPayload());
+        var read = JsonSerializer.SerializeToElement(change, PolicyJson.Default.PoliciesChanged).Deserialize(PolicyJson.Default.PoliciesChanged)!;
         Assert.Equal(Rule, Assert.Single(read.Rules));
         Assert.Equal(change.RemovedRules.AsEnumerable(), read.RemovedRules);
         Assert.Equal(change.Sets[0].Added.AsEnumerable(), read.Sets[0].Added);

@@ -21,7 +21,7 @@ public sealed partial class KnownNames
                 _paths.Add(path[..end]);
             if (path == "Makefile")
                 _targets.UnionWith(Found(Target(), text));
-            if (path.EndsWith("/NodeOptionSpecs.cs", StringComparison.Ordinal))
+            if (DeclaresOptions(path, text))
                 _agentOptions.UnionWith(Found(OptionSpec(), text).Select(name => "--" + name));
             if (path.EndsWith(".md", StringComparison.Ordinal))
                 continue;
@@ -46,6 +46,10 @@ public sealed partial class KnownNames
                 yield return (code.Index, complaint);
         }
     }
+
+    /// <summary>Whether a file lists options of the agent.</summary>
+    public static bool DeclaresOptions(string path, string text) => path.EndsWith("/NodeOptionSpecs.cs", StringComparison.Ordinal)
+        || path.StartsWith("src/Features/", StringComparison.Ordinal) && text.Contains("OptionSpec[] Specs", StringComparison.Ordinal);
 
     private IEnumerable<string> UnknownIn(string code)
     {

@@ -11,7 +11,8 @@ public sealed partial class ManifestTests
     [Fact]
     public void Every_key_of_the_agents_configuration_is_an_option()
     {
-        var options = OptionName().Matches(File("src/Fabric.Node/Options/NodeOptionSpecs.cs").Text).Select(m => m.Groups[1].Value).ToHashSet();
+        var options = Tree.CSharp.Where(file => KnownNames.DeclaresOptions(file.Path, file.Text))
+            .SelectMany(file => OptionName().Matches(file.Text)).Select(m => m.Groups[1].Value).ToHashSet();
         foreach (var manifest in Tree.Files.Where(f => f.Path.StartsWith("k8s/", StringComparison.Ordinal)
             && f.Path.EndsWith("configmap.yaml", StringComparison.Ordinal)))
         {

@@ -8,12 +8,9 @@ public sealed partial class NamespaceTests
     /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
-        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Routing", "Encryption", "Traffic", "Features"],
-        ["Fabric.Node"] =
-        [
-            "Base", "Options", "Cluster", "Remoting", "Endpoints", "Addresses", "CniSpec", "CniServer", "Kubernetes", "Compatibility", "Connections",
-            "Traffic", "Policies", "Services", "Egress", "Routing", "Bgp", "Encryption", "Install", "Checks", "Agent",
-        ],
+        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Traffic"],
+        ["Fabric.Agent"] = ["Base", "Options", "Mtu", "Cluster", "Remoting", "Endpoints", "CniSpec", "CniServer", "Kubernetes", "Features"],
+        ["Fabric.Node"] = ["Addresses", "Compatibility", "Connections", "Traffic", "Policies", "Services", "Egress", "Bgp", "Install", "Checks", "Agent"],
     };
 
     private readonly Findings _findings = new();
@@ -53,7 +50,7 @@ public sealed partial class NamespaceTests
     [GeneratedRegex("""^\s*//[^\n]*|"([^"\\\n]|\\.)*"(?!")""", RegexOptions.Multiline)]
     private static partial Regex Words();
 
-    // "using Fabric.Node.Cluster;", "Fabric.Node.Cluster.X" and "Cluster.X", which the namespace around it allows as well.
-    [GeneratedRegex(@"\b(?<project>Fabric\.\w+)\.(?<layer>\w+)|(?<![\w.?)\]])(?:Node\.|Datapath\.)?(?<layer>[A-Z]\w+)\.[A-Z]\w+")]
+    // "using Fabric.Agent.Cluster;", "Fabric.Agent.Cluster.X" and "Cluster.X", which the namespace around it allows as well.
+    [GeneratedRegex(@"\b(?<project>Fabric\.\w+)\.(?<layer>\w+)|(?<![\w.?)\]])(?:Agent\.|Node\.|Datapath\.)?(?<layer>[A-Z]\w+)\.[A-Z]\w+")]
     private static partial Regex Mention();
 }

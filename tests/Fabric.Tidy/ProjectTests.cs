@@ -5,6 +5,8 @@ namespace Fabric.Tidy;
 /// <summary>Who may use whom. The table is the wall that keeps the pure parts pure; CONTRIBUTING.md says why.</summary>
 public sealed class ProjectTests
 {
+    private const string AllFeatures = "*";
+
     private static readonly SortedDictionary<string, string[]> References = new(StringComparer.Ordinal)
     {
         ["Fabric.Messages"] = [],
@@ -21,16 +23,12 @@ public sealed class ProjectTests
             ["Fabric.Messages", "Fabric.Actors", "Fabric.Cluster", "Fabric.Entities", "Fabric.Policy", "Fabric.Services", "Fabric.Ovs", "Fabric.Linux"],
         ["Fabric.Datapath"] =
             ["Fabric.Messages", "Fabric.Actors", "Fabric.Entities", "Fabric.Policy", "Fabric.Services", "Fabric.History", "Fabric.Ovs", "Fabric.Linux"],
-        ["Fabric.Node"] =
-        [
-            "Fabric.Messages", "Fabric.Actors", "Fabric.Kubernetes", "Fabric.Cluster", "Fabric.Remoting", "Fabric.Policy", "Fabric.Services",
-            "Fabric.Entities", "Fabric.History", "Fabric.Datapath", "Fabric.Ovs", "Fabric.Linux",
-        ],
+        ["Fabric.Agent"] = ["Fabric.Datapath", "Fabric.Remoting"],
+        ["Fabric.CommandLine"] = ["Fabric.History"],
+        ["Fabric.Node"] = ["Fabric.Agent", AllFeatures],
         ["Fabric.Cni"] = ["Fabric.Messages"],
-        ["Fabric.Cli"] =
-            ["Fabric.Messages", "Fabric.Actors", "Fabric.Cluster", "Fabric.Policy", "Fabric.Entities", "Fabric.History", "Fabric.Ovs", "Fabric.Linux"],
-        ["Fabric.Ui"] =
-            ["Fabric.Messages", "Fabric.Actors", "Fabric.Policy", "Fabric.Entities", "Fabric.History", "Fabric.Cli"],
+        ["Fabric.Cli"] = ["Fabric.CommandLine", AllFeatures],
+        ["Fabric.Ui"] = ["Fabric.Cli"],
     };
 
     private readonly Findings _findings = new();
@@ -38,7 +36,7 @@ public sealed class ProjectTests
     [Fact]
     public void A_project_references_only_the_projects_that_it_may_use()
     {
-        foreach (var file in Tree.Ending(".csproj").Under("src/"))
+        foreach (var file in Tree.Ending(".csproj").Under("src/Fabric."))
         {
             var name = Path.GetFileNameWithoutExtension(file.Path);
             if (!References.TryGetValue(name, out var allowed))
@@ -56,12 +54,32 @@ public sealed class ProjectTests
         _findings.AssertNone();
     }
 
+    /// <summary>Its other project is part of the command line, which must not carry the agent's code.</summary>
+    [Fact]
+    public void Only_the_agent_project_of_a_feature_references_code_of_the_agent()
+    {
+        foreach (var file in Tree.Ending(".csproj").Under("src/Features/").Where(file => !file.Path.EndsWith(".Agent.csproj", StringComparison.Ordinal)))
+        {
+            foreach (var (reference, line) in Items(file, "ProjectReference").Where(item => item.Include.Contains("Agent", StringComparison.Ordinal)))
+                _findings.Add(file, line, $"{reference}: reference it from the project in Agent/");
+        }
+
+        _findings.AssertNone();
+    }
+
     [Fact]
     public void A_project_uses_no_other_projects_namespace()
     {
         foreach (var file in Tree.CSharp)
         {
-            var project = file.Path.Split('/') is [_, var folder, _, ..] ? folder : "";
+            var project = file.Path.Split('/') switch
+            {
+                ["src", "Features", var feature, "Agent", ..] => $"Fabric.{feature}.Agent",
+                ["src", "Features", var feature, ..] => $"Fabric.{feature}",
+                ["tests", "Features" or "Shared", ..] => "Fabric",
+                [_, var folder, _, ..] => folder,
+                _ => "",
+            };
             foreach (var (index, line) in file.Lines.Index())
             {
                 if (line.StartsWith("namespace ", StringComparison.Ordinal)

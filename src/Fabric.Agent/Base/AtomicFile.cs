@@ -1,11 +1,11 @@
 using Fabric.Linux;
 using Fabric.Linux.State;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>Writes files atomically: a file has its old content or its new one, even after a power cut.</summary>
 /// <remarks>Each call's change is on the disk before the call returns, so a note can be made durable before the file that it describes.</remarks>
-internal static class AtomicFile
+public static class AtomicFile
 {
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 

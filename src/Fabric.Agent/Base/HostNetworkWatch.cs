@@ -2,10 +2,10 @@ using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>Reports changes that other programs make to the host network. Lives on the event loop.</summary>
-internal sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog log)
+public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>A feature of the agent, or a part of one. It is made on the event loop once the journal is read, and runs there.</summary>
 public interface IAgentPart
@@ -19,7 +19,7 @@ public interface IAgentPart
 }
 
 /// <summary>How features register what the agent is to run.</summary>
-internal static class AgentPartRegistration
+public static class AgentPartRegistration
 {
     /// <summary>Adds a part, which others can ask for by its type too.</summary>
     public static IServiceCollection AddPart<T>(this IServiceCollection services, Func<IServiceProvider, T> make)

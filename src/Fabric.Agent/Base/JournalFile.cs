@@ -2,7 +2,7 @@ using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Messages;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>Opens the node's journal; a damaged one is kept beside and a new one is begun.</summary>
 internal static class JournalFile

@@ -1,6 +1,6 @@
 using Fabric.Actors;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>Whether the node's journal can be written and its file is undamaged, as far as is known.</summary>
 /// <remarks>Lives on the event loop.</remarks>

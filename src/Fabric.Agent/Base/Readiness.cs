@@ -1,4 +1,4 @@
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>Whether ADD can be served now, and if not, why.</summary>
 /// <param name="Code">0 ready, 50 new pods can't be attached, 51 existing pods suffer too (CNI SPEC 1.1, STATUS).</param>

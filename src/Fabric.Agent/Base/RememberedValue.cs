@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>A JSON file in the state directory with something read from the Kubernetes API, for a start while the API server is down.</summary>
 /// <param name="what">Names the value in messages.</param>

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using Fabric.Linux.State;
 using Fabric.Messages;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Base;
 
 /// <summary>What belongs to this node alone and outlives the agent: its uid, its incarnation, its journal.</summary>
 /// <remarks>A lock (flock) allows one agent per directory. A second agent is refused while the first one lives.</remarks>

@@ -5,7 +5,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Copies cluster events into the node's journal before they are acted on, each at most once.</summary>
 /// <remarks>

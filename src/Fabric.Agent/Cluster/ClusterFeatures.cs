@@ -1,13 +1,13 @@
+using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>What features have added to this node's part in the cluster, in the order of their registration.</summary>
 public sealed record ClusterFeatures(IEnumerable<StreamFollower> Followers, IEnumerable<SingletonControllerFactory> Controllers);
 
-internal static class ClusterFeatureRegistration
+public static class ClusterFeatureRegistration
 {
     /// <summary>Every node follows the stream. The feature reads its state from the service <see cref="StreamFollower{TState}"/>.</summary>
     public static IServiceCollection AddClusterStream<TState>(

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>This node's side of the cluster: its own contribution, and the cluster streams that it follows.</summary>
 /// <param name="here">The parts of this node that the cluster's streams act on.</param>

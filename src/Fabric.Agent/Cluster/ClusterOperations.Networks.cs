@@ -3,7 +3,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>The virtual networks, for operators and for this node's own pods.</summary>
 /// <remarks>

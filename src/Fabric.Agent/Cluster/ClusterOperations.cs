@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Asks the cluster's entities for what an operator or this node wants.</summary>
 /// <remarks>

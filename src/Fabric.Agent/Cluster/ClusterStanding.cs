@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>This node's standing in the cluster: member, removed or drained. The node's journal keeps it, so it is known without the store.</summary>
 /// <remarks>Lives on the event loop. It also knows what could not be journalled yet.</remarks>

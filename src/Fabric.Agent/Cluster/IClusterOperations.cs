@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>The cluster operations that this agent offers to operators. Called on the event loop.</summary>
 /// <remarks>Each may be repeated: a repeat finishes what an earlier call left half done.</remarks>

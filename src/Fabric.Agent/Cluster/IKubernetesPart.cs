@@ -1,6 +1,6 @@
 using Fabric.Cluster;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>What a node's part in the cluster needs of Kubernetes.</summary>
 public interface IKubernetesPart

@@ -2,7 +2,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Datapath;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Allows in this node's journal what the cluster's upgrade has made final. From then on agents of earlier releases refuse the journal.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,8 +1,8 @@
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Follows the cluster's membership, and tells this node's parts what it says of this node.</summary>
 /// <remarks>All of its events are copied, so each node can tell what became of a member, also without the store.</remarks>

@@ -1,12 +1,12 @@
 using System.Runtime.ExceptionServices;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>
 /// Follows the mesh of each virtual network that this node is in. If one of them is routed, it follows those of all other routed networks too.

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>
 /// Joins a virtual network when its first pod comes, and leaves it some time after its last pod has gone. It also corrects what the cluster records

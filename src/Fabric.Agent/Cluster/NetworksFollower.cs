@@ -1,8 +1,8 @@
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Knows the cluster's virtual networks.</summary>
 public sealed class NetworksFollower(NodeParameters node)

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>This node's part in the cluster: its lease, and the singletons while it holds their lease.</summary>
 /// <param name="host">This node's entities. The actors of the cluster's entities live beside them.</param>

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Gives this node its own blocks and the cluster's CIDRs.</summary>
 /// <param name="confirmed">Called after the first adoption, once everything that the store knows of the blocks has been read.</param>

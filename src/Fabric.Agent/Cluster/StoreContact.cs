@@ -1,7 +1,7 @@
 using Fabric.Actors;
 using Fabric.Datapath;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>When the cluster store last answered this node, and what is wrong if it does not.</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Follows one cluster stream. It acts on the state once the stream has been read to its end.</summary>
 /// <remarks>

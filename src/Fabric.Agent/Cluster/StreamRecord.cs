@@ -5,7 +5,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>
 /// Keeps a followed stream's state in this node's journal. Copied events alone would not tell what was before the first of them.

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Cluster;
+namespace Fabric.Agent.Cluster;
 
 /// <summary>Notices that the node's address, or how large a packet fits, is no longer what the agent runs with.</summary>
 /// <param name="options">The options as given. What they name is not replaced by what the machine has now.</param>
@@ -99,13 +99,13 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         // While a cable is unplugged no peer is reached, and the remaining routes say nothing about the way to one.
         if (hasPeers && !mtu.IsToPeers)
             return (null, null);
-        var overhead = node.Options.OverheadBytes;
         if (options.MtuBytes is { } wanted)
         {
-            return wanted <= mtu.Widest.MtuBytes - overhead ? (null, null)
-                : (null, $"--mtu {wanted}: only {mtu.Widest.MtuBytes - overhead} bytes fit through {mtu.Widest.Name}, larger packets are lost");
+            var max = node.Mtu.InTunnel(mtu.Widest.MtuBytes);
+            return wanted <= max ? (null, null)
+                : (null, $"--mtu {wanted}: only {max} bytes fit through {mtu.Widest.Name}, larger packets are lost");
         }
-        var fits = mtu.Narrowest.MtuBytes - overhead;
+        var fits = node.Mtu.InTunnel(mtu.Narrowest.MtuBytes);
         return fits == node.MtuBytes ? (null, null)
             : ($"{fits} bytes of a pod's packet fit through {mtu.Narrowest.Name} instead of {node.MtuBytes}", null);
     }

@@ -1,12 +1,12 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and asks the port entity.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Answers CHECK for an attachment on Fabric's bridge. Lives on the event loop.</summary>
 internal sealed class AttachmentCheck(

@@ -5,7 +5,7 @@ using Fabric.Linux.Unix;
 using Fabric.Messages.Cni;
 using Microsoft.Win32.SafeHandles;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>One connection of the CNI binary: a request, rounds of delegated plugins, a result (docs/reference/cni.md).</summary>
 /// <remarks>Serves one caller at a time. A peer that stalls loses its connection, and delays nobody else.</remarks>

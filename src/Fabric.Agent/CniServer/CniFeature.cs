@@ -1,10 +1,10 @@
+using Fabric.Agent.Options;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 internal static class CniFeature
 {
@@ -16,11 +16,13 @@ internal static class CniFeature
         .AddSingleton<Attacher>().AddSingleton<AttachmentCheck>().AddSingleton<DelegatedAddresses>().AddSingleton<HostPortClaims>()
         .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>().State));
 
-    private static CniSettings SettingsOf(NodeParameters node, NodeState state) => new(
-        node.Options.Bridge.Value, node.Network, node.MtuBytes - (state.Bridge.Configured?.EncryptionOverheadBytes ?? 0), node.BootId,
-        node.PoolsFor(state.PodCidrs), state.PodCidrs,
-        [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
+    private static CniSettings SettingsOf(NodeParameters node, NodeState state)
     {
-        DirectMtuBytes = node.Options.RoutingMode == RoutingMode.Tunnel ? null : state.Bridge.Configured?.DirectMtuBytes,
-    };
+        var (tunneled, direct) = node.Mtu.OfNewPod(node.MtuBytes, state.Bridge.Configured);
+        return new CniSettings(node.Options.Bridge.Value, node.Network, tunneled, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
+            [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
+        {
+            DirectMtuBytes = direct,
+        };
+    }
 }

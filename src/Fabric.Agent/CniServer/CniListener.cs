@@ -1,13 +1,13 @@
 using System.Net.Sockets;
 using System.Text.Json;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Unix;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Accepts the CNI binary's connections: from root only, and at most 256 calls at once. A slow peer delays nobody.</summary>
 /// <param name="loop">Where <paramref name="handle"/> runs.</param>

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Translates an attachment's state or refusal into the result or error of an ADD.</summary>
 internal static class CniOutcomes

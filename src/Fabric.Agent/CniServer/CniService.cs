@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Passes each command of CNI SPEC 1.1 to the plugin that serves its configuration. Lives on the event loop.</summary>
 internal sealed class CniService(

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>
 /// Addresses that an IPAM plugin gives. The fabric carries only addresses of this node's blocks, and Fabric gives out the same addresses itself. So

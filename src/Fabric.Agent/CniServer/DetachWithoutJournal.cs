@@ -1,12 +1,12 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>
 /// Detaches while the journal can't be written. Flows, port and interface are removed at once, address and ofport stay held, and the detachment is

@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
 internal sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)

@@ -1,10 +1,10 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages.Cni;
-using Fabric.Node.Base;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>The plugin for interfaces on Fabric's own bridge. Lives on the event loop.</summary>
 internal sealed class FabricPlugin(

@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Answers GC: detaches a network's attachments that the runtime no longer knows. Lives on the event loop.</summary>
 internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInterfaces interfaces, IEnumerable<IInterfacePlugin> plugins)

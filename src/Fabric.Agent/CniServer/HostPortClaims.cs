@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Gives each port of the node to one pod at most.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
-using Fabric.Node.CniSpec;
+using Fabric.Agent.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>A feature's part in every ADD. Steps run in the order of their registration, on the event loop.</summary>
 public interface IAddStep

@@ -1,7 +1,7 @@
+using Fabric.Agent.CniSpec;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>A CNI plugin that follows another in a list and creates no interface. It answers all commands itself. Used on the event loop.</summary>
 public interface IChainedPlugin

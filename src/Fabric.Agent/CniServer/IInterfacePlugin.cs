@@ -1,8 +1,8 @@
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>A CNI plugin that creates a pod's interface. Each call concerns one attachment; a null error means success. Used on the event loop.</summary>
 public interface IInterfacePlugin

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Sends one call's rounds with its IPAM plugin to the CNI binary, which runs the plugin on the host.</summary>
 public sealed class IpamRounds(ICniExecutor executor, CniRequest request)

@@ -1,9 +1,9 @@
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Finds how a pod's interface differs from the result of its ADD.</summary>
 internal static class LinkComparison

@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>Lets one ADD run at a time for each attachment, since IPAM plugins refuse to allocate twice.</summary>
 /// <remarks>Lives on the event loop, in memory only: a restarted agent finds no plugin of its own running.</remarks>

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 /// <summary>
 /// Adds, checks and deletes the interface that the runtime asks for together with those that the pod's annotations ask for. Each is an attachment of its

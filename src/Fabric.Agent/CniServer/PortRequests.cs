@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.CniServer;
+namespace Fabric.Agent.CniServer;
 
 internal static class PortRequests
 {

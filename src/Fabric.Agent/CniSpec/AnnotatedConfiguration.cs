@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Completes a configuration with a pod's annotations. An annotation counts only where the configuration says nothing.</summary>
 /// <remarks>

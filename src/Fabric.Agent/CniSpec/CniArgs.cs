@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>What Fabric reads from <c>CNI_ARGS</c>: <c>KEY=VALUE</c> pairs between semicolons, in any order.</summary>
 /// <param name="Pod">The Kubernetes pod, if namespace and name are given.</param>

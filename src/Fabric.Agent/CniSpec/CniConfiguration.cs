@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>A network configuration that passed every check.</summary>
 /// <param name="CniVersion">The version to answer in: the configuration's, or the highest supported of its
@@ -34,7 +34,9 @@ public sealed record CniConfiguration(
     bool NamesNetwork = false,
     AnnotationUse Annotations = AnnotationUse.None)
 {
-    /// <summary>What another plugin's <see cref="ConfigurationReader"/> has read from that plugin's own keys; null if Fabric's plugin serves the call.</summary>
+    /// <summary>
+    /// What another plugin's <see cref="ConfigurationReader"/> has read from that plugin's own keys; null if Fabric's plugin serves the call.
+    /// </summary>
     public object? Extension { get; init; }
 
     /// <summary>Whether the IPAM plugin's gateway gets the default route where the plugin's answer has none: k-vswitch's <c>isDefaultGateway</c>.</summary>

@@ -2,7 +2,7 @@ using System.Globalization;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Every error that the agent answers a runtime with: the one table behind docs/reference/cni.md.</summary>
 /// <remarks>Each message says what was wrong, with which value, and what to do about it.</remarks>

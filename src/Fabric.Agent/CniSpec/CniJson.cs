@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Thrown when a JSON member is not what it must be; caught inside this folder, where it becomes an error's
 /// text.</summary>

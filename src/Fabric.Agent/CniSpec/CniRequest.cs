@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>A runtime's call that passed every check which needs nothing but the call itself.</summary>
 /// <param name="Attachment">Set for ADD, DEL and CHECK.</param>

@@ -3,9 +3,9 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using static Fabric.Node.CniSpec.ConfigurationReader;
+using static Fabric.Agent.CniSpec.ConfigurationReader;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>One call on its way from bytes to a <see cref="CniRequest"/>; every way out that isn't success names what
 /// was wrong.</summary>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>An ADD's success in the newest version's terms; the writer leaves out what an older version doesn't
 /// know.</summary>

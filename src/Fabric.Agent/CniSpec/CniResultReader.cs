@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Reads results that other plugins or earlier calls wrote, in the shape of any version.</summary>
 /// <remarks>

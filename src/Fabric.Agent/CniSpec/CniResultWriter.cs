@@ -5,7 +5,7 @@ using System.Text.Json;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Writes a result in exactly the shape that a CNI version demands.</summary>
 /// <remarks>

@@ -5,7 +5,7 @@ using System.Text.Json;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>
 /// Tells whether a repeated ADD asks for the same attachment. Configurations that differ only in what a runtime may change between two calls have the

@@ -4,7 +4,7 @@ using Fabric.Cluster;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Reads a network configuration as Fabric's own. A feature registers a subclass for another plugin's type, and overrides what differs.</summary>
 /// <remarks>Has no state, and is called on any thread. An invalid key is a <see cref="CniJsonException"/>.</remarks>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Makes the frames for a delegated IPAM plugin, and says what its answers mean. Pure: the CNI server sends the frames.</summary>
 /// <remarks>

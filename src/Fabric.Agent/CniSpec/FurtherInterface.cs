@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>An interface that a pod's annotation asks for beside the one that the runtime attaches.</summary>
 /// <param name="Place">Where it stands, for messages: the annotation, its pod and the element.</param>

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Reads the interfaces that a pod's annotations ask for, in the forms of all three generations of ovn4nfv.</summary>
 /// <remarks>

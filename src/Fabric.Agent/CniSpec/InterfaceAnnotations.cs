@@ -1,4 +1,4 @@
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about further interfaces, as text that is not validated yet.</summary>
 /// <param name="Key">The annotation that counts: the newest generation's of those that the pod has.</param>

@@ -1,4 +1,4 @@
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about its interfaces, as text that is not validated yet.</summary>
 /// <param name="Addresses"><see cref="AddressesKey"/>: one address, or one of each family with a comma between them.</param>

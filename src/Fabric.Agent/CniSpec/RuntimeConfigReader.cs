@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Messages;
 
-namespace Fabric.Node.CniSpec;
+namespace Fabric.Agent.CniSpec;
 
 /// <summary>Reads the capabilities <c>portMappings</c> and <c>bandwidth</c> (CONVENTIONS.md of the CNI project).</summary>
 /// <remarks>A runtime passes them only to a plugin whose configuration declares them, so that another one of the list can serve them instead.</remarks>
@@ -52,7 +52,8 @@ internal static class RuntimeConfigReader
         }
         return new HostPort(Number("hostPort"), Number("containerPort"), protocol.Length == 0 ? "tcp" : protocol, address);
 
-        int Number(string name) => CniJson.Int(json, name, 1, 65535, place + ".") ?? throw new CniJsonException($"{place}.{name}", null, "a port from 1 to 65535");
+        int Number(string name) =>
+            CniJson.Int(json, name, 1, 65535, place + ".") ?? throw new CniJsonException($"{place}.{name}", null, "a port from 1 to 65535");
     }
 
     private static Bandwidth? BandwidthOf(JsonElement json, bool shapesIngress)

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>One request to the admin socket.</summary>
 /// <param name="Aborted">Cancelled when the client leaves or the agent stops.</param>

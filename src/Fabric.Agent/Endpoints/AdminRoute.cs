@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Contributes routes to the admin socket. Register it even if its feature is off, so that it can say so and can be asked of other nodes.</summary>
 public interface IAdminRoutes

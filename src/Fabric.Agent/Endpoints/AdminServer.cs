@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Remoting;
 using Fabric.Messages;
-using Fabric.Node.Remoting;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Serves the registered <see cref="AdminRoute"/>s on the admin socket, and forwards requests for other nodes.</summary>
 /// <remarks>No request can stop the agent: a failure is answered with an <see cref="AdminError"/> and reported to the observer.</remarks>

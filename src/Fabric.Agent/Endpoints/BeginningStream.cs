@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Says when the first byte comes, or that none has.</summary>
 internal sealed class BeginningStream(Stream inner, Action begin) : WriteOnlyStream

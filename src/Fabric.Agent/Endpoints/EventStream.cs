@@ -6,7 +6,7 @@ using Fabric.History;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Writes the answer to a query for events, one line for each event. With follow=true it does not end.</summary>
 internal sealed class EventStream(INodeJournal journal, EventCatalog catalog, EventQuery query, EventFilter filter)

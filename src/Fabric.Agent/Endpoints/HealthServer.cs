@@ -1,9 +1,9 @@
 using System.Net;
 using Fabric.Actors;
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Answers Kubernetes' probes: <c>/startupz</c>, <c>/readyz</c>, <c>/healthz</c>.</summary>
 /// <remarks>

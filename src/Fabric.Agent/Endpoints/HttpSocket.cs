@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>One HTTP/1.1 socket of the agent: Kestrel alone, without a host that would listen to signals or read configuration.</summary>
 /// <remarks>Handlers run on the thread pool, never on the event loop. A slow or half-open client holds its own connection only.</remarks>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Contributes conditions to <c>fabric status</c> or to the node's NodeNetwork.</summary>
 public interface IFactSource
@@ -10,7 +10,7 @@ public interface IFactSource
 }
 
 /// <summary>How a feature registers that it has something to say.</summary>
-internal static class FactSourceRegistration
+public static class FactSourceRegistration
 {
     /// <typeparam name="T">Registered as a service of its own.</typeparam>
     public static IServiceCollection AddFacts<T>(this IServiceCollection services)

@@ -2,7 +2,7 @@ using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The admin routes that read the node's journal: its events, a copy of it, and its comparison with the live node.</summary>
 /// <param name="verifier">Null if there is nothing to compare with.</param>

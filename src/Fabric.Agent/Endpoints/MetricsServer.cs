@@ -3,7 +3,7 @@ using System.Net;
 using Fabric.Actors;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Answers <c>/metrics</c> on a TCP address.</summary>
 /// <remarks>

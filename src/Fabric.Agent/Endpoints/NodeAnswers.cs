@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Remoting;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The admin socket's answers, from facts alone.</summary>
 public static class NodeAnswers

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Remoting;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The node at one moment of its event loop. Immutable: any thread may read it, as long as it likes.</summary>
 /// <param name="Programmed">What Open vSwitch has confirmed.</param>
@@ -26,7 +26,7 @@ public sealed record NodeFacts(
     string? SwitchVersion,
     long ReconciledOrdering,
     ImmutableArray<PlannedFlow> Programmed,
-    ImmutableSortedDictionary<NodeName, PeerPath> Paths,
+    ImmutableSortedDictionary<NodeName, BfdStatus> Paths,
     ImmutableArray<EntityStatus> Actors,
     int ActorRestarts,
     ClusterFacts? Cluster)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Prometheus;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Contributes metrics to each scrape.</summary>
 public interface IMetricSource

@@ -2,7 +2,7 @@ using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Reads the node's present or past state for a request. Any thread.</summary>
 public sealed class NodeReader(EventLoop loop, INodeView view, string journalPath, TimeProvider time)

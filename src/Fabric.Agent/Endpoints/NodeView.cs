@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Remoting;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Reads the agent's parts; made and used on the event loop.</summary>
 /// <param name="readiness">Whether ADD can be served.</param>

@@ -5,10 +5,10 @@ using Fabric.Cluster;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Reads an operation's parameters. <see cref="Fault"/> is the first mistake in them.</summary>
-internal sealed class OperationParameters(IQueryCollection query)
+public sealed class OperationParameters(IQueryCollection query)
 {
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
     private AdminError? _fault;

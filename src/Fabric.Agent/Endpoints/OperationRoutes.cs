@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The admin routes that change something. Their parameters are in the query: no request has a body.</summary>
 public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterOperations? operations, JournalCompaction? compaction, TimeProvider time)

@@ -3,7 +3,7 @@ using Fabric.Remoting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>
 /// Questions between agents, which are those of the admin socket: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> there.

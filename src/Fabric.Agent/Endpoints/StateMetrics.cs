@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Remoting;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The metrics for the state of the node and its cluster.</summary>
 public sealed class StateMetrics : IMetricSource

@@ -2,7 +2,7 @@ using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Endpoints;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>The admin routes for the present state of the node and its cluster.</summary>
 public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdminRoutes

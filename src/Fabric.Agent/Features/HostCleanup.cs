@@ -1,12 +1,22 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
+using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Node.Base;
+namespace Fabric.Agent.Features;
 
 /// <summary>What <c>fabric-node uninstall</c> removes for a feature.</summary>
-public sealed record FeatureCleanup
+public sealed record HostCleanup
 {
+    /// <summary>Its nftables tables, each as <c>FAMILY NAME</c>.</summary>
+    public ImmutableArray<string> Tables { get; init; } = [];
+
+    /// <summary>The link groups of its devices.</summary>
+    public ImmutableArray<uint> LinkGroups { get; init; } = [];
+
+    /// <summary>Removes its addresses, routes and routing rules, and gives a sentence for each. It runs before the tables are deleted.</summary>
+    public Func<RouteNetlink, IEnumerable<string>> RemoveRoutes { get; init; } = _ => [];
+
     /// <summary>Called for each pod's port that was removed from a bridge that is not Fabric's.</summary>
     public Func<AttachmentId, Task> PortRemovedAsync { get; init; } = _ => Task.CompletedTask;
 

@@ -2,7 +2,7 @@ using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Repeats writes to the Kubernetes API: at an interval, or with backoff while they fail. A failure that repeats is logged once.</summary>
 internal sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog log)

@@ -1,12 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>
 /// Notes on each pod which further interfaces it has got: in the annotation that tools around ovn4nfv read, and in the one that all others read.

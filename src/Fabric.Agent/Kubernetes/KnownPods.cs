@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 using Fabric.Policy;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>The pods of this node, from a watch of these pods only.</summary>
 public sealed class KnownPods : IKnownPods

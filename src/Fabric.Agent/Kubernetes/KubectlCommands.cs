@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Commands in texts that kubectl shows: its reader has <c>kubectl fabric</c>, and <c>fabric</c> only in the agent's container.</summary>
 internal static partial class KubectlCommands

@@ -1,17 +1,16 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Node.Addresses;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 internal static class KubernetesFeature
 {
@@ -40,11 +39,5 @@ internal static class KubernetesFeature
         {
             var reconciler = s.GetRequiredService<Reconciler>();
             return s.Make<RefusalEvents>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ImmutableArray<FlowRefusal>>)(() => reconciler.Refusals));
-        })
-        .AddPart(s =>
-        {
-            var (cluster, places) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterPlaces>());
-            Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (places.Addresses, places.State);
-            return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
         });
 }

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>This node's side of Kubernetes: its Node object, its pods with their annotations, and Events on them.</summary>
 /// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so an API that does not answer is simply waited for.</remarks>

@@ -1,13 +1,13 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>What the agent writes into the API about its node: conditions and taint of the Node, its NodeNetwork, and notes on its pods.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Agent.CniSpec;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>
 /// The pod annotation in which tools look for a pod's interfaces (Kubernetes Network Custom Resource Definition De-facto Standard, version 1.3). Multus

@@ -4,7 +4,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Finds this node's VTEP addresses in its Node object.</summary>
 public static class NodeAddresses

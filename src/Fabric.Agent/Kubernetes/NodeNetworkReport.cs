@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Makes the status of a node's NodeNetwork from what the node knows at one moment. Pure.</summary>
 public static class NodeNetworkReport

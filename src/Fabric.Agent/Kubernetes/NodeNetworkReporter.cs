@@ -1,14 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Actors;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Keeps this node's NodeNetwork up to date. <c>kubectl get nodenetworks</c> gives an overview of the fabric.</summary>
 /// <remarks>

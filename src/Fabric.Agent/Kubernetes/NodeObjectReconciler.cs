@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.Base;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>
 /// Reports on this node's Node object whether its network is available. Once ADD can be served, the condition <c>NetworkUnavailable</c> becomes False and

@@ -3,7 +3,7 @@ using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Follows this node's own Node object.</summary>
 /// <remarks>Lives on the event loop. It watches one object, so its cost does not grow with the cluster.</remarks>

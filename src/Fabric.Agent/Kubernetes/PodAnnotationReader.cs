@@ -1,10 +1,10 @@
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>
 /// Reads pods' annotations for ADD, from the watch or with one request. A pod is attached even if the API server does not answer. Annotations that

@@ -4,7 +4,7 @@ using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>One Event object, which counts everything that happens to one pod for one reason.</summary>
 /// <remarks>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Writes a series to its Event object.</summary>
 internal sealed class PodEventWriter(IKubernetesApi api, NodeName node, TimeProvider time)

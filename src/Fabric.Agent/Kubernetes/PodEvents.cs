@@ -1,12 +1,12 @@
 using System.Threading.Channels;
 using Fabric.Actors;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniServer;
-using Fabric.Node.Endpoints;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Reports pods' failed attachments as Events on the Pods, where <c>kubectl describe pod</c> shows them.</summary>
 /// <remarks>

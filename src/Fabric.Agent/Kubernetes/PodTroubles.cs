@@ -1,6 +1,6 @@
-using Fabric.Node.CniServer;
+using Fabric.Agent.CniServer;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Decides which failed calls are worth an Event, and forgets failures that have passed.</summary>
 /// <remarks>

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Names the pods that have run since before this agent was installed: nothing forwards for them, and only a new pod gets a network.</summary>
 /// <remarks>

@@ -5,7 +5,7 @@ using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Reads from a Pod what policies see of it.</summary>
 public static class PolicyPodReader

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Policy;
 
-namespace Fabric.Node.Kubernetes;
+namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Writes an Event on each object whose flows this node's Open vSwitch refuses, or on the Node if the API has no such object.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,22 +1,22 @@
 using Fabric.Actors;
 using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Datapath.Routing;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Routing;
+namespace Fabric.Agent.Mtu;
 
 /// <summary>Gives running pods a new MTU. A pod whose configuration asks for another MTU keeps it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class PodMtuReconciler(IDirectNetwork network, LinkReconciler links, NodeFold fold, IEntityHost host, AgentLog log)
+public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeFold fold, IEntityHost host, AgentLog log)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
     /// <param name="isAffected">Selects the attachments on Fabric's bridge that follow.</param>
     /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
-    /// <exception cref="Datapath.Drivers.KernelException">The kernel refuses.</exception>
+    /// <exception cref="KernelException">The kernel refuses.</exception>
     public async Task<bool> ChangeAsync(int fromBytes, int toBytes, Func<PortEvent.AttachmentRequested, bool> isAffected, CancellationToken cancellationToken)
     {
         if (fromBytes == toBytes)
@@ -38,7 +38,7 @@ internal sealed class PodMtuReconciler(IDirectNetwork network, LinkReconciler li
         {
             var answer = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
             if (answer is AskResult.Replied { Reply: Port.Reply.Attached { State.Request: { } request } }
-                && !await network.ResizeAsync(request, fromBytes, cancellationToken))
+                && !await kernel.SetMtuAsync(request, fromBytes, cancellationToken))
                 log.Warn($"the pod of {attachment} keeps the MTU {fromBytes}, because its network namespace can't be opened: restart it");
         }
         finally

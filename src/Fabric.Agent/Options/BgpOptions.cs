@@ -1,4 +1,4 @@
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <param name="FrrDirectory">Where FRR has its sockets and configuration.</param>
 /// <param name="KernelTable">The routing table that the host's own daemon reads.</param>

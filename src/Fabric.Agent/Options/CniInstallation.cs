@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>Where the agent puts the CNI binary and its configuration on the host.</summary>
 /// <param name="Binary">The <c>fabric-cni</c> to copy.</param>

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
+using Fabric.Agent.Base;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>Replaces the options that are <c>auto</c> by the cluster's values.</summary>
 public sealed class DetectedOptions(RawOptions raw, Action<string> report)

@@ -3,7 +3,7 @@ using Fabric.Actors;
 using Fabric.Messages;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <param name="MaxEvents">The conntrack events in a second above which they are sampled.</param>
 public sealed record FlowRecordOptions(Retention Retention, int MaxEvents, ImmutableArray<FlowExportTarget> Exports)

@@ -1,12 +1,20 @@
-namespace Fabric.Node.Options;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Options;
 
 /// <summary>Every option of the agent. Scripts depend on the names and defaults.</summary>
 public static class NodeOptionSpecs
 {
-    public static IReadOnlyList<OptionSpec> All { get; } =
+    /// <summary>The core's options, then each feature's.</summary>
+    public static IReadOnlyList<OptionSpec> All { get; } = [.. OfCore(), .. InstalledFeatures.Of<IOptionSource>().SelectMany(feature => feature.Options)];
+
+    public static OptionSpec Named(string name) => All.First(o => o.Name == name);
+
+    private static OptionSpec[] OfCore() =>
     [
-        new("node-name", "NAME", "This node's name, unique in the cluster.", null, "the host's name"),
-        new("state-dir", "DIR", "The directory for this node's journal, uid and lock. Each agent needs its own.", "/var/lib/fabric"),
+        new("node-name", "NAME", "This node's name, unique in the cluster.", null, "the host's name") { IsForUninstall = true },
+        new("state-dir", "DIR", "The directory for this node's journal, uid and lock. Each agent needs its own.", "/var/lib/fabric")
+            { IsForUninstall = true },
         new("journal-retention", "TIME", "How long the journal keeps events.", "7d"),
         new("journal-size", "SIZE", "The size above which the journal drops its oldest events early.", "512MiB"),
         new("cluster-store", "URI",
@@ -19,22 +27,14 @@ public static class NodeOptionSpecs
         new("node-prefix-length", "N", "The prefix length of each node's IPv4 pod CIDR.", "24"),
         new("node-prefix-length-v6", "N", "The prefix length of each node's IPv6 pod CIDR.", "64"),
         new("underlay-address", "ADDR[,ADDR6]", "This node's address for tunnels to other nodes.", null, "the source address of the default route"),
-        new("routing-mode", "tunnel|hybrid|native",
-            "Which other nodes' pods to reach without encapsulation: none, those in this node's subnet, or all.", "tunnel"),
         new("overlay", "vxlan|geneve|gre", "The encapsulation between nodes.", "vxlan"),
         new("overlay-port", "PORT", "The overlay's UDP port.", null, "4789 for vxlan, 6081 for geneve"),
-        new("encryption", "off|wireguard", "Encrypt pod traffic between nodes. It is tunneled then, in every routing mode.", "off"),
-        new("encryption-strict", "on|off", "Drop pod traffic between nodes that is not encrypted.", "off"),
-        new("encryption-strict-delay", "DURATION", "How long all nodes of a running cluster must have encrypted before strict mode begins.", "30s"),
-        new("wireguard-port", "PORT", "The first of WireGuard's four UDP ports.", $"{EncryptionOptions.DefaultPort}"),
-        new("wireguard-key-lifetime", "AGE|off", "The age at which this node replaces its WireGuard key.", "30d"),
-        new("wireguard-key-overlap", "DURATION", "How long an old key must be without handshakes before it is deleted. "
-            + "With less than 4m, a rotation can cut off a peer whose agent is down.", "4m"),
         new("service-cidr", "CIDR[,CIDR6]|auto", "The CIDR of all ClusterIPs. It must not overlap --cluster-cidr. auto reads it from Kubernetes.",
             "10.96.0.0/12"),
         new("no-masquerade-cidr", "CIDR[,…]", "Destinations outside the cluster to which pod traffic is not masqueraded.", ""),
         new("kubernetes", "auto|off|in-cluster|PATH",
-            "The Kubernetes API to use; PATH is a kubeconfig.", "auto", "auto: that of a kubernetes: cluster store, else off"),
+            "The Kubernetes API to use; PATH is a kubeconfig.", "auto", "auto: that of a kubernetes: cluster store, else off")
+            { IsForUninstall = true },
         new("network-policy", "on|off", "Enforce the cluster's NetworkPolicies, ClusterNetworkPolicies and MultiNetworkPolicies.", "on"),
         new("services", "off|pods|all", "The clients for which Fabric replaces kube-proxy: none, pods only, or all (also the node and external clients).",
             "off"),
@@ -47,20 +47,22 @@ public static class NodeOptionSpecs
         new("log-drops", "annotated|all|off",
             "Log the packets that policies drop: where the annotation fabric.cni.dev/log-drops is set, all, or none.", "annotated"),
         new("startup-taint", "KEY", "A taint that the agent removes from its Node object when pods can be attached.", ""),
-        new("bridge-marker", "on|off", "Publish each Open vSwitch bridge as a resource of the Node, like ovs-cni's marker.", "off"),
-        new("bridge-marker-prefix", "NAME", "The prefix of those resources' names: NAME/BRIDGE.", BridgeResources.DefaultPrefix),
+        new("bridge-marker", "on|off", "Publish each Open vSwitch bridge as a resource of the Node, like ovs-cni's marker.", "off")
+            { IsForUninstall = true },
+        new("bridge-marker-prefix", "NAME", "The prefix of those resources' names: NAME/BRIDGE.", BridgeResources.DefaultPrefix) { IsForUninstall = true },
         new("bridge-marker-capacity", "N", "The number of pod interfaces that each of those resources offers.", "1000"),
         new("k-vswitch-peers", "on|off", "Connect to the nodes that still run k-vswitch, using their VSwitchConfig objects.", "off"),
         new("flannel-peers", "on|off", "Connect to the nodes that still run flannel's VXLAN backend, using their Node annotations.", "off"),
         new("vni", "N", "The VNI of the default network, 1–16777215.", "1"),
         new("mtu", "auto|N", "The pods' MTU in bytes.", "auto", "auto: the path MTU, with --routing-mode tunnel minus the encapsulation"),
         new("bridge", "NAME", "The bridge that Fabric creates and manages alone.", "br-fabric"),
-        new("ovs-db", "unix:PATH", "The socket of Open vSwitch's database.", "unix:/var/run/openvswitch/db.sock"),
+        new("ovs-db", "unix:PATH", "The socket of Open vSwitch's database.", "unix:/var/run/openvswitch/db.sock") { IsForUninstall = true },
         new("ovs-run-dir", "DIR", "The directory of Open vSwitch's BRIDGE.mgmt sockets.", "/var/run/openvswitch"),
         new("datapath-type", "system|netdev", "The bridge's datapath: system is the kernel's, netdev the userspace datapath.", "system"),
-        new("sysctl-dir", "DIR", "A writable /proc/sys. In a container, mount the host's /proc/sys/net at DIR/net.", "/proc/sys"),
-        new("cni-socket", "PATH", "The socket for the CNI binary.", "/run/fabric/cni.sock"),
-        new("admin-socket", "PATH", "The socket for the fabric command (HTTP, JSON).", "/run/fabric/admin.sock"),
+        new("sysctl-dir", "DIR", "A writable /proc/sys. In a container, mount the host's /proc/sys/net at DIR/net.", "/proc/sys")
+            { IsForUninstall = true },
+        new("cni-socket", "PATH", "The socket for the CNI binary.", "/run/fabric/cni.sock") { IsForUninstall = true },
+        new("admin-socket", "PATH", "The socket for the fabric command (HTTP, JSON).", "/run/fabric/admin.sock") { IsForUninstall = true },
         new("install-cni-bin", "DIR", "The runtime's plugin directory, to install fabric-cni into.", ""),
         new("install-cni-conf", "DIR", "The runtime's configuration directory, to install the network configuration into when pods can be attached.", ""),
         new("install-cni-conf-name", "NAME", "The name of that configuration file. Runtimes use the first file by name.", "10-fabric.conflist"),
@@ -84,7 +86,7 @@ public static class NodeOptionSpecs
             "Announce LoadBalancer IPs also from nodes with the label node.kubernetes.io/exclude-from-external-load-balancers.", "off"),
         new("bgp", "off|frr|kernel",
             "What advertises the routes of BGPAdvertisements: Fabric's FRR, or the host's routing daemon, which reads a kernel table.", "off"),
-        new("bgp-dir", "DIR", "With --bgp frr, the directory of FRR's sockets.", "/run/fabric/frr"),
+        new("bgp-dir", "DIR", "With --bgp frr, the directory of FRR's sockets.", "/run/fabric/frr") { IsForUninstall = true },
         new("bgp-table", "N", "With --bgp kernel, the routing table that gets the routes, 1–252.", "179"),
         new("bfd", "on|off", "Monitor the path to each node with BFD.", "off"),
         new("flow-records", "on|off", "Record the connections of this node's pods, for fabric observe, the web UI and exports.", "on"),
@@ -97,8 +99,6 @@ public static class NodeOptionSpecs
         new("audit-interval", "TIME", "How often the agent compares the bridge's flows with those it programmed.", "30s"),
         new("log-level", "LEVEL", "The lowest level to log: trace, debug, information, warning, error or critical.", "information"),
     ];
-
-    public static OptionSpec Named(string name) => All.First(o => o.Name == name);
 }
 
 /// <summary>One option of the agent: flag <c>--name</c>, environment <c>FABRIC_NAME</c>, YAML key <c>name</c>, in that precedence.</summary>
@@ -108,6 +108,9 @@ public static class NodeOptionSpecs
 /// </param>
 public sealed record OptionSpec(string Name, string Value, string Help, string? Default, string? DefaultText = null)
 {
+    /// <summary>Whether <c>fabric-node uninstall</c> takes it too.</summary>
+    public bool IsForUninstall { get; init; }
+
     public string Flag => $"--{Name}";
 
     public string Variable => $"FABRIC_{Name.Replace('-', '_').ToUpperInvariant()}";

@@ -2,18 +2,19 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Datapath.Features;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>The agent's options, checked.</summary>
 public sealed record NodeOptions
 {
     /// <summary>Of remoting, unless the option names another one.</summary>
     public const int RemotingPort = 9442;
+
+    private ImmutableDictionary<Type, object> OfFeatures { get; init; } = ImmutableDictionary<Type, object>.Empty;
 
     public required NodeName NodeName { get; init; }
 
@@ -37,11 +38,6 @@ public sealed record NodeOptions
 
     /// <summary>Empty if the addresses are determined at start.</summary>
     public required ImmutableArray<IpAddress> UnderlayAddresses { get; init; }
-
-    /// <summary>The mode in effect. WireGuard carries tunnels, so an encrypting node tunnels to every peer.</summary>
-    public RoutingMode RoutingMode { get => Encryption is { IsOn: true } ? RoutingMode.Tunnel : field; init; }
-
-    public EncryptionOptions Encryption { get; init; } = EncryptionOptions.Off;
 
     public BgpOptions Bgp { get; init; } = BgpOptions.Off;
 
@@ -79,14 +75,6 @@ public sealed record NodeOptions
 
     /// <summary>Whether the node also reaches them at 127.0.0.0/8.</summary>
     public bool HasLocalhostNodePorts { get; init; }
-
-    /// <summary>The datapath's features with their share of these options.</summary>
-    internal FeatureSet Datapath => new()
-    {
-        ServiceCidrs = ServiceCidrs, NodePortCidrs = NodePortCidrs, NotMasqueraded = NoMasqueradeCidrs, MinConntrackEntries = MinConntrackEntries,
-        LogsDrops = LoggedDrops != LoggedDrops.Off, RecordsTraffic = FlowRecords is not null, HasLocalhostNodePorts = HasLocalhostNodePorts,
-        WantsStrictEncryption = Encryption is { Mode: EncryptionMode.Strict },
-    };
 
     /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>
     public int MinConntrackEntries { get; init; }
@@ -163,12 +151,19 @@ public sealed record NodeOptions
 
     public required LogLevel LogLevel { get; init; }
 
-    /// <summary>Bytes that the encapsulation adds to a pod's packet (docs/architecture.md, MTU).</summary>
-    public int OverheadBytes => (UnderlayAddresses.Any(a => a.IsV6) ? 20 : 0) + Overlay switch
-    {
-        OverlayKind.Gre => 42,
-        _ => 50,
-    };
+    /// <summary>Whether the node tries to reach peers without encapsulation. It does not while a feature wraps the tunnels.</summary>
+    public bool RoutesDirectly { get => field && OuterEncapsulation is null; init; }
+
+    /// <summary>What wraps the overlay's packets once more; null if nothing does.</summary>
+    public IEncapsulation? OuterEncapsulation => OfFeatures.Values.OfType<IEncapsulation>().SingleOrDefault(outer => outer.IsOn);
+
+    /// <summary>A feature's options.</summary>
+    public T Of<T>()
+        where T : class => (T)OfFeatures[typeof(T)];
+
+    /// <summary>These options, with a feature's added or replaced.</summary>
+    public NodeOptions With<T>(T feature)
+        where T : class => this with { OfFeatures = OfFeatures.SetItem(typeof(T), feature) };
 }
 
 /// <summary>Which of the packets that policies drop are logged.</summary>

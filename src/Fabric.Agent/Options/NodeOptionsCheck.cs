@@ -6,7 +6,7 @@ using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>Turns texts into <see cref="NodeOptions"/>, and reports all mistakes together.</summary>
 public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
@@ -31,9 +31,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             NodePrefixLength = PrefixLength("node-prefix-length", 8, 30, clusterCidrs.FirstOrDefault(c => !c.IsV6)),
             NodePrefixLengthV6 = PrefixLength("node-prefix-length-v6", 16, 120, clusterCidrs.FirstOrDefault(c => c.IsV6)),
             UnderlayAddresses = _values.Addresses("underlay-address"),
-            RoutingMode = Enum.Parse<RoutingMode>(_values.OneOf("routing-mode", "tunnel", "hybrid", "native"), ignoreCase: true),
             Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(_values.OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), _values.AbsolutePath("bgp-dir"), _values.Number("bgp-table", 1, 252)),
-            Encryption = EncryptionOptions.Read(raw, errors),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
             ServiceCidrs = _values.Cidrs("service-cidr", required: false),
@@ -41,7 +39,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             Kubernetes = Kubernetes(store),
             StartupTaint = raw.Text("startup-taint") is { Length: > 0 } taint ? taint : null,
             BridgeResources = Bridges(),
-            FollowsPolicies = _values.OneOf("network-policy", "on", "off") == "on",
+            FollowsPolicies = _values.IsOn("network-policy"),
             Services = _values.OneOf("services", "off", "pods", "all") switch
             {
                 "all" => ServiceScope.All,
@@ -49,7 +47,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 _ => ServiceScope.Off,
             },
             NodePortCidrs = _values.Cidrs("nodeport-addresses", required: false),
-            HasLocalhostNodePorts = _values.OneOf("localhost-nodeports", "on", "off") == "on",
+            HasLocalhostNodePorts = _values.IsOn("localhost-nodeports"),
             MinConntrackEntries = raw.Text("conntrack-min") switch
             {
                 "off" => 0,
@@ -63,8 +61,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 "off" => LoggedDrops.Off,
                 _ => LoggedDrops.Annotated,
             },
-            HasVSwitchPeers = _values.OneOf("k-vswitch-peers", "on", "off") == "on",
-            HasFlannelPeers = _values.OneOf("flannel-peers", "on", "off") == "on",
+            HasVSwitchPeers = _values.IsOn("k-vswitch-peers"),
+            HasFlannelPeers = _values.IsOn("flannel-peers"),
             Vni = new Vni((uint)_values.Number("vni", (int)Vni.Min, (int)Vni.Max)),
             MtuBytes = raw.Text("mtu") == "auto" ? null : _values.Number("mtu", 576, 65_535),
             Bridge = _values.Interface("bridge"),
@@ -88,14 +86,18 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             RemovalAfter = raw.Text("removal-after") == "off" ? null : _values.Duration("removal-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
             FinalizeAfter = raw.Text("finalize-after") == "off" ? null : _values.Duration("finalize-after", TimeSpan.Zero, TimeSpan.FromDays(30)),
             Quarantine = _values.Duration("quarantine", TimeSpan.Zero, TimeSpan.FromDays(1)),
-            IgnoresExcludeLabel = _values.OneOf("ignore-exclude-lb", "on", "off") == "on",
-            UsesBfd = _values.OneOf("bfd", "on", "off") == "on",
+            IgnoresExcludeLabel = _values.IsOn("ignore-exclude-lb"),
+            UsesBfd = _values.IsOn("bfd"),
             SFlowTargets = SFlowTargets(),
             RepairsDrift = _values.OneOf("drift", "repair", "report") == "repair",
             AuditInterval = _values.Duration("audit-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             LogLevel = Level(),
         };
+        var features = InstalledFeatures.Of<IOptionSource>();
+        options = features.Aggregate(options, (read, feature) => feature.ReadOptions(read, _values));
         CheckTogether(options);
+        foreach (var feature in features)
+            feature.CheckOptions(options, _values);
         return errors.Count == 0 ? options : null;
     }
 
@@ -141,8 +143,6 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("services")}: Services are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
         if (options.Bgp.Speaker != BgpSpeakerKind.Off && options.Kubernetes is null)
             errors.Add($"{raw.Source("bgp")}: BGPAdvertisements are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
-        foreach (var conflict in options.Encryption.Conflicts(options, raw))
-            errors.Add(conflict);
         if (options.UsesBfd && options.Vni == Vni.OfPaths)
             errors.Add($"{raw.Source("vni")}: {options.Vni} is the VNI of BFD's packets; choose another one, or --bfd off");
         // Otherwise an agent that restarts slowly would take its node out of the mesh.
@@ -175,7 +175,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
 
     private BridgeResources? Bridges()
     {
-        var isOn = _values.OneOf("bridge-marker", "on", "off") == "on";
+        var isOn = _values.IsOn("bridge-marker");
         var prefix = raw.Text("bridge-marker-prefix")!;
         if (BridgeResources.PrefixFault(prefix) is { } fault)
             errors.Add($"{raw.Source("bridge-marker-prefix")}: '{prefix}' {fault}");
@@ -201,7 +201,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         var from = raw.Text("install-cni-from") ?? Path.Combine(AppContext.BaseDirectory, "fabric-cni");
         if (!from.StartsWith('/'))
             errors.Add($"{raw.Source("install-cni-from")}: '{from}' must be an absolute path");
-        var names = _values.OneOf("install-compatibility-names", "on", "off") == "on";
+        var names = _values.IsOn("install-compatibility-names");
         return bin is null && conf is null ? null : new CniInstallation(from, bin, conf, name, names)
         {
             OthersDir = bin is null ? null : Path.Combine(raw.Text("state-dir")!, "runtime", "plugins"),

@@ -6,7 +6,7 @@ using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>The parameters that follow from the options and this machine alone, before the cluster is heard.</summary>
 public sealed record NodeParameters(
@@ -28,6 +28,8 @@ public sealed record NodeParameters(
 
     /// <summary>The default network: one for each cluster.</summary>
     public string Network => Options.ClusterName;
+
+    public PodMtu Mtu => new(Options, Vteps);
 
     /// <summary>The bridge's configuration for these pod CIDRs.</summary>
     /// <param name="clusterCidrs">All pods' addresses, as the cluster has them.</param>

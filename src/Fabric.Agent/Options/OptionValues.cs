@@ -5,11 +5,25 @@ using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>Reads an option as a value of a common type. An invalid one adds a sentence to the errors, and gives a placeholder.</summary>
-internal sealed class OptionValues(RawOptions raw, ICollection<string> errors)
+public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
 {
+    public RawOptions Raw => raw;
+
+    /// <summary>Reports a problem with an option, after the place that its value came from.</summary>
+    public void Fail(string name, string problem) => errors.Add($"{raw.Source(name)}: {problem}");
+
+    /// <summary>Reports an option that is set although the agent has no Kubernetes API.</summary>
+    public void FailWithoutKubernetes(NodeOptions options, string name, string reason)
+    {
+        if (options.Kubernetes is null)
+            Fail(name, $"{reason}; set --kubernetes to in-cluster or to a kubeconfig's path");
+    }
+
+    public bool IsOn(string name) => OneOf(name, "on", "off") == "on";
+
     public ImmutableArray<Cidr> Cidrs(string name, bool required)
     {
         var parts = (raw.Text(name) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

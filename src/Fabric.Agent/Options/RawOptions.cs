@@ -1,7 +1,7 @@
 using System.Collections;
 using System.CommandLine;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>The options as text, each with where it came from.</summary>
 public sealed class RawOptions

@@ -1,7 +1,7 @@
 using Fabric.Kubernetes;
 using YamlDotNet.RepresentationModel;
 
-namespace Fabric.Node.Options;
+namespace Fabric.Agent.Options;
 
 /// <summary>Reads options from a YAML file: one mapping of option names to scalars, or to lists of them.</summary>
 public static class YamlOptions

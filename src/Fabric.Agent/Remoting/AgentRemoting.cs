@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 using System.Net;
 using Akka.Event;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Options;
 using Fabric.Remoting;
 
-namespace Fabric.Node.Remoting;
+namespace Fabric.Agent.Remoting;
 
 /// <summary>This agent's part in the cluster of agents: one Akka cluster by which they see and ask each other.</summary>
 /// <remarks>

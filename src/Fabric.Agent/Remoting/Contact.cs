@@ -1,4 +1,4 @@
-namespace Fabric.Node.Remoting;
+namespace Fabric.Agent.Remoting;
 
 /// <summary>Since when this agent has had no contact with the others. Any thread may use it.</summary>
 internal sealed class Contact(TimeProvider time)

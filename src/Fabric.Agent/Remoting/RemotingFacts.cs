@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Remoting;
 
-namespace Fabric.Node.Remoting;
+namespace Fabric.Agent.Remoting;
 
 /// <summary>Where this agent stands in the cluster of agents, and whom it sees there.</summary>
 /// <param name="Seat">Null without one: all are taken, or it has not joined yet.</param>

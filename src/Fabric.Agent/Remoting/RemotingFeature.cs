@@ -1,11 +1,11 @@
 using System.Net;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Remoting;
+namespace Fabric.Agent.Remoting;
 
 internal static class RemotingFeature
 {

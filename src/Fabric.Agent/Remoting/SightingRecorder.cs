@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Remoting;
 
-namespace Fabric.Node.Remoting;
+namespace Fabric.Agent.Remoting;
 
 /// <summary>Writes into the node's journal which other agents stop answering, answer again, join or are gone.</summary>
 /// <remarks>Lives on the event loop.</remarks>

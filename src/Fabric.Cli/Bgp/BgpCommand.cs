@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -12,7 +15,7 @@ internal static class BgpCommand
     public static Command Make(CommonOptions common)
     {
         var of = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
-        var command = new StateCommand<BgpAnswer>(common, AdminPaths.Bgp, json => json.BgpAnswer,
+        var command = new StateCommand<BgpAnswer>(common, AdminPaths.Bgp, () => AdminJson.Default.BgpAnswer,
             (past, _, _) => Task.FromResult(BgpAnswers.Of(past.At, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
         {
             Select = (parsed, answer) => parsed.GetValue(of) is { } text ? Select(answer, text) : answer,

@@ -1,6 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
@@ -43,8 +47,13 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         List<CheckResult> results = [.. nodes.Select(node =>
             Evaluate(node, reported.GetValueOrDefault(node.Name), _answers.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];
         _ready.UnionWith(results.Where(result => result.Status != CheckStatus.Failed).Select(result => result.Node!));
-        return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => RoutingChecks.Of(node, reported[node]!))];
+        return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => OfFeatures(node, reported[node]!))];
     }
+
+    private static IEnumerable<CheckResult> OfFeatures(string node, NodeNetworkStatus status) =>
+        from condition in status.Conditions
+        join check in InstalledFeatures.Of<IConditionCheck>() on condition.Type equals check.ConditionType
+        select check.Evaluate(node, condition.Status == "True", $"{condition.Message}") with { Node = node };
 
     private static ObjectCondition? ConditionOf(NodeNetworkStatus? status, string type) => status?.Conditions.FirstOrDefault(c => c.Type == type);
 

@@ -1,5 +1,9 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -79,7 +83,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         }
         var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
             isUpgrade ? upgrade.Changes : null);
-        await Answer.WriteAsync(common, parsed, report, json => json.CheckReport,
+        await Answer.WriteAsync(common, parsed, report, () => DiagnosticsJson.Default.CheckReport,
             (r, output) => CheckView.Write(r, installation.UsesHelm, parsed.GetValue(common.Verbose), output));
         return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
     }

@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 

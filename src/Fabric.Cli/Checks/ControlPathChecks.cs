@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 

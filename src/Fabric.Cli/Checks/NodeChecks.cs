@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Fabric.CommandLine;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

@@ -1,3 +1,4 @@
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

@@ -1,4 +1,6 @@
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 

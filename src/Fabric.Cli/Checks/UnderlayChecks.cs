@@ -8,7 +8,7 @@ internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay 
 /// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
 internal sealed class UnderlayChecks(CheckRun run)
 {
-    private const string OverlayPort = "overlay-port", PathMtu = "underlay-mtu", WireGuardPorts = "wireguard-ports";
+    private const string OverlayPort = "overlay-port", PathMtu = "underlay-mtu";
 
     public async Task<List<CheckResult>> RunAsync(UnderlayHost[] hosts)
     {
@@ -33,7 +33,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         // With several NICs, a reply from the wildcard address could have another source than the request went to.
         Listener[] listeners =
         [
-            .. (underlay.WireGuardPorts ?? []).Prepend(underlay.OverlayPort)
+            .. InstalledFeatures.Of<UdpPortSet>().SelectMany(set => set.Ports.Of(underlay) ?? []).Prepend(underlay.OverlayPort)
                 .SelectMany(_ => underlay.Addresses, (port, address) => new Listener(IsUdp: true, port, address))
                 .Concat(underlay.OtherPorts.Prepend(underlay.AgentPort).Select(port => new Listener(IsUdp: false, port))).Where(listener => listener.Port > 0),
         ];
@@ -58,7 +58,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         var results = probes.Zip(await session.SendAsync(probes, run.Interrupted)).ToDictionary(sent => sent.First.Kind, sent => sent.Second);
         var target = $"{to.Node} ({address})";
         var (tcp, udp) = (results.GetValueOrDefault(ProbeKind.Tcp), results.GetValueOrDefault(ProbeKind.UdpWhole));
-        CheckResult[] found =
+        List<CheckResult> found =
         [
             udp is null ? CheckResult.Skip(OverlayPort, "GRE is checked only after the installation")
             : udp is { Error: not null, LargestBytes: null }
@@ -73,16 +73,19 @@ internal sealed class UnderlayChecks(CheckRun run)
             tcp is null ? CheckResult.Skip(ControlPathChecks.AgentPort, "remoting-address is off")
                 : ControlPathChecks.AgentPortResult(tcp.Error, peer.AgentPort, target),
         ];
-        return found.Concat(await SendToWireGuardAsync(session, address, peer.WireGuardPorts ?? [], target)).Select(result => result with { Node = from.Node });
+        foreach (var set in InstalledFeatures.Of<UdpPortSet>())
+        {
+            if (set.Ports.Of(peer) is [_, ..] ports)
+                found.Add(await SendToPortsAsync(session, set.CheckName, address, ports, target));
+        }
+        return found.Select(result => result with { Node = from.Node });
     }
 
-    private async Task<CheckResult[]> SendToWireGuardAsync(ProbeSession session, IpAddress address, ImmutableArray<int> ports, string target)
+    private async Task<CheckResult> SendToPortsAsync(ProbeSession session, string name, IpAddress address, int[] ports, string target)
     {
-        if (ports.IsEmpty)
-            return [];
         var results = await session.SendAsync([.. ports.Select(port => new Probe(ProbeKind.Udp, address, port))], run.Interrupted);
         var (all, blocked) = ($"{ports[0]} to {ports[^1]}", string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First)));
-        return [blocked.Length == 0 ? CheckResult.Pass(WireGuardPorts, $"UDP {all} are open between nodes")
-            : CheckResult.Fail(WireGuardPorts, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {all} between all nodes")];
+        return blocked.Length == 0 ? CheckResult.Pass(name, $"UDP {all} are open between nodes")
+            : CheckResult.Fail(name, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {all} between all nodes");
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 

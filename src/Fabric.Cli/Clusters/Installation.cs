@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
 
 namespace Fabric.Cli;

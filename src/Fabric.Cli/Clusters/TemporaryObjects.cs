@@ -2,6 +2,9 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 

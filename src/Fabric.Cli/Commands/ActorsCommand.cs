@@ -1,5 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -28,7 +31,7 @@ internal static class ActorsCommand
                         $"no actor '{wanted}' is in memory on {answer.Node}; 'fabric actors' lists those that are. An actor leaves memory after two minutes without work");
                 }
             }
-            await using var output = FabricCommand.Buffered();
+            await using var output = AnswerStream.Buffered();
             if (common.IsJson(parsed))
                 output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.ActorsAnswer)}\n");
             else

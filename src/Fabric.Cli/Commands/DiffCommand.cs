@@ -1,5 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -42,7 +45,7 @@ internal sealed class DiffCommand(CommonOptions common)
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
         var answer = await NodeDifference.BetweenAsync(
             history, from, to, new DiffScope(parsed.GetValue(_pod), node, parsed.GetValue(_flows)), cancellationToken);
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         if (common.IsJson(parsed))
             output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.DiffAnswer)}\n");
         else

@@ -1,5 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -62,7 +66,7 @@ internal sealed class EventsCommand(CommonOptions common)
         // New events may take any time, so a waiting line would mislead.
         if (query.Follow)
             WaitingLine.End();
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         if (parsed.GetValue(_history.Journals) is { Length: > 0 } journals)
         {
             if (query.Follow)

@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 
 namespace Fabric.Cli;
@@ -52,14 +55,14 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
             throw new CommandException(ExitCode.Usage, $"'{asked}' does not name a flow: {e.Message}", e);
         }
         await _question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.FlowAsync(history, moment, asked, query, cancellationToken),
-            json => json.FlowsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken);
+            () => DiagnosticsJson.Default.FlowsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken);
         return ExitCode.Ok;
     }
 
     private async Task<int> PortAsync(string asked, ParseResult parsed, CancellationToken cancellationToken)
     {
         await _question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.PortAsync(history, moment, asked, cancellationToken),
-            json => json.PortsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
+            () => DiagnosticsJson.Default.PortsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
         return ExitCode.Ok;
     }
 
@@ -70,7 +73,7 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
     {
         var address = IpCommand.Address(asked);
         await question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.AddressAsync(history, moment, address, cancellationToken),
-            json => json.AddressExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
+            () => DiagnosticsJson.Default.AddressExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
         return ExitCode.Ok;
     }
 }

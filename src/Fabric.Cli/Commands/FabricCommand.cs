@@ -3,6 +3,10 @@ using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -95,77 +99,73 @@ internal static class FabricCommand
             common.AllNodes,
         };
         root.Directives.Add(new CompletionDirective());
-        var examples = new Dictionary<Command, string[]>();
-        void Add(Command command, params string[] lines)
-        {
-            root.Add(command);
-            examples[command] = lines;
-        }
+        var tree = new CommandTree(root, common, kubectl);
 
-        Add(Answer(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
-            AdminPaths.Status, json => json.StatusAnswer,
+        tree.Add(CommandGroup.State, Answer(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
+            AdminPaths.Status, () => AdminJson.Default.StatusAnswer,
             StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Wrong),
             "fabric status", "fabric status --all-nodes");
-        Add(MembersCommand.Make(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
-        Add(MeshCommand.Make(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
-        Add(PortsCommand.Make(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
-        Add(IpsCommand.Make(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
-        Add(AddressesCommand.Make(common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
-        Add(FlowsCommand.Make(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
-        Add(PoliciesCommand.Make(common), "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
+        tree.Add(CommandGroup.State, MembersCommand.Make(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
+        tree.Add(CommandGroup.State, MeshCommand.Make(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
+        tree.Add(CommandGroup.State, PortsCommand.Make(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
+        tree.Add(CommandGroup.State, IpsCommand.Make(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
+        tree.Add(CommandGroup.State, AddressesCommand.Make(common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
+        tree.Add(CommandGroup.State, FlowsCommand.Make(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
+        tree.Add(CommandGroup.State, PoliciesCommand.Make(common), "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
             "fabric policies --at 02:55");
-        Add(ServicesCommand.Make(common), "fabric services", "fabric services default/kubernetes", "fabric services 10.96.0.10 --at 02:55");
-        Add(BgpCommand.Make(common), "fabric bgp", "fabric bgp 192.0.2.10 --at 02:55", "fabric bgp --all-nodes");
-        Add(new ObserveCommand(common).Make(), ObserveCommand.Examples);
-        root.Add(PolicyCommand.Make(common, (command, lines) => examples[command] = lines));
-        Add(ActorsCommand.Make(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
-        Add(DiffCommand.Make(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0", "fabric diff '#1200' '#1234' --flows");
-        Add(EventsCommand.Make(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
+        tree.Add(CommandGroup.State, ServicesCommand.Make(common), "fabric services", "fabric services default/kubernetes",
+            "fabric services 10.96.0.10 --at 02:55");
+        tree.Add(CommandGroup.State, BgpCommand.Make(common), "fabric bgp", "fabric bgp 192.0.2.10 --at 02:55", "fabric bgp --all-nodes");
+        tree.Add(CommandGroup.Connections, new ObserveCommand(common).Make(), ObserveCommand.Examples);
+        tree.Add(CommandGroup.Connections, PolicyCommand.Make(common, tree.SetExamples));
+        tree.Add(CommandGroup.State, ActorsCommand.Make(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
+        tree.Add(CommandGroup.History, DiffCommand.Make(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
+            "fabric diff '#1200' '#1234' --flows");
+        tree.Add(CommandGroup.History, EventsCommand.Make(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
             "fabric events --node node-c", "fabric events --all-nodes --since 10m",
             "fabric events --journal /var/lib/fabric/journal.db --kind node -v");
-        root.Add(JournalCommand.Make(common, (command, lines) => examples[command] = lines));
-        Add(VerifyCommand.Make(common), "fabric verify", "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
-        Add(ReplayCommand.Make(common), "fabric replay --from -10m", "fabric replay --until 02:55 --step", "fabric replay --until 02:55 --into ovs");
-        root.Add(ExplainCommand.Make(common, (command, lines) => examples[command] = lines));
-        root.Add(IpCommand.Make(common, (command, lines) => examples[command] = lines));
-        Add(TimelineCommand.Make(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
-        Add(TraceCommand.Make(common), "fabric trace default/web-0 default/db-0 --port 5432", "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
+        tree.Add(CommandGroup.History, JournalCommand.Make(common, tree.SetExamples));
+        tree.Add(CommandGroup.Troubleshooting, VerifyCommand.Make(common), "fabric verify", "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
+        tree.Add(CommandGroup.History, ReplayCommand.Make(common), "fabric replay --from -10m", "fabric replay --until 02:55 --step",
+            "fabric replay --until 02:55 --into ovs");
+        tree.Add(CommandGroup.History, ExplainCommand.Make(common, tree.SetExamples));
+        tree.Add(CommandGroup.History, IpCommand.Make(common, tree.SetExamples));
+        tree.Add(CommandGroup.History, TimelineCommand.Make(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
+        tree.Add(CommandGroup.Connections, TraceCommand.Make(common), "fabric trace default/web-0 default/db-0 --port 5432", "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
             "fabric trace default/web-0 default/db-0 --at 02:55 --journal node-a.db --journal node-b.db");
-        Add(WhyCommand.Make(common), "fabric why default/web-0 default/db-0 --port 5432 --since 02:30", "fabric why default/web-0 default/db-0 --all-nodes", "fabric why 192.0.2.65",
+        tree.Add(CommandGroup.Connections, WhyCommand.Make(common), "fabric why default/web-0 default/db-0 --port 5432 --since 02:30", "fabric why default/web-0 default/db-0 --all-nodes", "fabric why 192.0.2.65",
             "fabric why default/web-0 default/db-0 --since 1h --journal node-a.db --journal node-b.db");
-        Add(UiCommand.Make(common, page), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
-        root.Add(new CheckCommand(common, kubectl).Make((command, lines) => examples[command] = lines));
-        Add(new SupportBundleCommand(common, kubectl).Make(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
+        tree.Add(CommandGroup.Connections, UiCommand.Make(common, page), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
+        tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Make(tree.SetExamples));
+        tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Make(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
             "fabric support-bundle --local");
-        root.Add(new ConvertCommand(common, kubectl).Make((command, lines) => examples[command] = lines));
-        root.Add(RelayCommand.Make(common));
-        root.Add(ProbeCommand.Make());
-        var operations = new OperationCommands(common, (command, lines) => examples[command] = lines);
-        root.Add(operations.Node());
-        root.Add(operations.Upgrade());
-        root.Add(operations.Cidr());
-        root.Add(new EncryptionCommand(common, operations, (command, lines) => examples[command] = lines).Make());
-        root.Add(operations.Network(Answer(common, "list", "Lists the virtual networks.",
-            AdminPaths.Networks, json => json.NetworksAnswer, Tables.Networks)));
+        tree.Add(CommandGroup.Administration, new ConvertCommand(common, kubectl).Make(tree.SetExamples));
+        tree.Add(CommandGroup.Other, RelayCommand.Make(common));
+        tree.Add(CommandGroup.Other, ProbeCommand.Make());
+        var operations = new OperationCommands(tree);
+        tree.Add(CommandGroup.Administration, operations.Node());
+        tree.Add(CommandGroup.Administration, operations.Upgrade());
+        tree.Add(CommandGroup.Administration, operations.Cidr());
+        tree.Add(CommandGroup.Administration, operations.Network(Answer(common, "list", "Lists the virtual networks.",
+            AdminPaths.Networks, () => AdminJson.Default.NetworksAnswer, Tables.Networks)));
+        foreach (var feature in InstalledFeatures.Of<ICommandSource>())
+            feature.AddTo(tree);
         var version = new Command("version", "Shows the version of this command. fabric status shows the agent's.");
         version.SetAction(_ => Console.Out.Write($"{ThisVersion.Text}\n"));
-        Add(version, "fabric version");
+        tree.Add(CommandGroup.Other, version, "fabric version");
         var help = root.Options.OfType<HelpOption>().Single();
-        help.Action = new HelpWithExamples((HelpAction)help.Action!, examples);
+        help.Action = new HelpWithExamples((HelpAction)help.Action!, tree);
         return root;
     }
 
     private static Command Answer<T>(CommonOptions common, string name, string promise, string path,
-        Func<AdminJson, JsonTypeInfo<T>> json, Action<T, TextWriter> write, Func<T, int>? exitCode = null)
+        Func<JsonTypeInfo<T>> json, Action<T, TextWriter> write, Func<T, int>? exitCode = null)
     {
         var command = new Command(name, promise);
         command.SetAction((parsed, cancellationToken) =>
-            NodeQuestion.AskAsync(common, parsed, path, json(AdminJson.Default), write, exitCode, cancellationToken));
+            NodeQuestion.AskAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
         return command;
     }
-
-    /// <summary>Standard output that is written when it is flushed or full.</summary>
-    public static StreamWriter Buffered() => new(new AnswerStream(), bufferSize: 16 * 1024);
 
     private static string CommandPath(ParseResult parsed)
     {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Fabric.CommandLine.Commands;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -6,7 +7,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric flows</c></summary>
 internal static class FlowsCommand
 {
-    public static Command Make(CommonOptions common) => new StateCommand<FlowsAnswer>(common, AdminPaths.Flows, json => json.FlowsAnswer,
+    public static Command Make(CommonOptions common) => new StateCommand<FlowsAnswer>(common, AdminPaths.Flows, () => AdminJson.Default.FlowsAnswer,
             (past, _, cancellationToken) => past.FlowsAsync(cancellationToken),
             (answer, _, output) => Tables.Flows(answer, output))
         {

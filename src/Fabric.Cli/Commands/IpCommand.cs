@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -19,7 +22,7 @@ internal static class IpCommand
             await question.AnswerAsync(parsed,
                 async (journal, moment) => new AddressHeld(
                     address, await new AddressHistory(journal).OfAsync(address, cancellationToken), PastAnswers.AsOf(journal, moment)),
-                json => json.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(asked)!));
+                () => DiagnosticsJson.Default.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(asked)!));
             return ExitCode.Ok;
         });
         example(history, ["fabric ip history 10.244.1.3"]);

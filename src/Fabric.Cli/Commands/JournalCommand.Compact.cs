@@ -1,5 +1,8 @@
 using System.CommandLine;
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Linux;
@@ -42,7 +45,7 @@ internal sealed partial class JournalCommand
             var answer = owner is null
                 ? await AskAgentAsync(parsed, path, held, $"?keep={age}&maxSize={bytes}", cancellationToken)
                 : await CompactAsync(path, new Retention(oldest, largest), cancellationToken);
-            await Answer.WriteAsync(common, parsed, answer, json => json.OperationAnswer,
+            await Answer.WriteAsync(common, parsed, answer, () => AdminJson.Default.OperationAnswer,
                 (a, output) => output.Write($"{a.Done}\n"));
             return ExitCode.Ok;
         });

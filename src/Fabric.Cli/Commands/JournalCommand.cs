@@ -1,5 +1,8 @@
 using System.CommandLine;
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -32,7 +35,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
             var summary = await history.SummarizeAsync(cancellationToken);
             var info = new JournalInfo(history.Path, summary, await history.GapsAsync(cancellationToken));
-            await Answer.WriteAsync(common, parsed, info, json => json.JournalInfo,
+            await Answer.WriteAsync(common, parsed, info, () => DiagnosticsJson.Default.JournalInfo,
                 (i, output) => JournalView.Info(i, DateTimeOffset.UtcNow, output));
             return ExitCode.Ok;
         });
@@ -55,7 +58,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
                 throw new HistoryException($"there is no journal at {path}; name one with --journal");
             var (events, findings) = JournalCheck.Run(path, cancellationToken);
             await Answer.WriteAsync(common, parsed, new JournalVerdict(path, findings.IsEmpty, events, findings),
-                json => json.JournalVerdict, JournalView.Verdict);
+                () => DiagnosticsJson.Default.JournalVerdict, JournalView.Verdict);
             return findings.IsEmpty ? ExitCode.Ok : ExitCode.Wrong;
         });
         examples(command, ["fabric journal check", "fabric journal check --journal journal.db.damaged-20260504T030201000Z"]);
@@ -98,7 +101,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             var (first, last, fault) = await JournalBundle.ExportAsync(history, file, from, to, redaction, cancellationToken);
             SayWithoutServices(fault);
             await Answer.WriteAsync(common, parsed, new BundleMade(file, new FileInfo(file).Length, first, last, isRedacted),
-                json => json.BundleMade, (made, output) => output.Write(
+                () => DiagnosticsJson.Default.BundleMade, (made, output) => output.Write(
                     $"{made.Bundle}: events #{made.FirstOrdering} to #{made.LastOrdering}{(made.IsRedacted ? ", redacted" : "")}, "
                     + $"{Words.Bytes(made.SizeBytes)}\nto read it on another machine: fabric journal import {Path.GetFileName(made.Bundle)} DIR\n"));
             return ExitCode.Ok;
@@ -141,7 +144,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         {
             var path = await JournalBundle.UnpackAsync(parsed.GetValue(bundle)!, parsed.GetValue(folder)!, cancellationToken);
             var (_, findings) = JournalCheck.Run(path, cancellationToken);
-            await Answer.WriteAsync(common, parsed, new BundleOpened(path, findings), json => json.BundleOpened, (opened, output) =>
+            await Answer.WriteAsync(common, parsed, new BundleOpened(path, findings), () => DiagnosticsJson.Default.BundleOpened, (opened, output) =>
             {
                 if (!opened.Findings.IsEmpty)
                     JournalView.Findings(opened.Path, opened.Findings, output);

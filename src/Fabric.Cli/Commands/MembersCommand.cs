@@ -1,4 +1,8 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -17,7 +21,7 @@ internal sealed class MembersCommand
     private MembersCommand(CommonOptions common)
     {
         _common = common;
-        _once = new StateCommand<MembersAnswer>(common, AdminPaths.Members, json => json.MembersAnswer,
+        _once = new StateCommand<MembersAnswer>(common, AdminPaths.Members, () => AdminJson.Default.MembersAnswer,
             (past, _, cancellationToken) => past.MembersAsync(cancellationToken), Write);
     }
 
@@ -36,7 +40,7 @@ internal sealed class MembersCommand
         if (_once.IsOfThePast(parsed))
             throw new CommandException(ExitCode.Usage, "--watch shows changes as they happen: leave out --at and --journal");
         using var agent = _common.Connect(parsed);
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         var shown = "";
         await foreach (var line in agent.GetLinesAsync($"{AdminPaths.Members}?watch=true", cancellationToken))
         {

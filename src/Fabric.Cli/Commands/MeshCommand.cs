@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Fabric.CommandLine.Commands;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -9,7 +10,7 @@ internal static class MeshCommand
     public static Command Make(CommonOptions common)
     {
         var network = new Option<string?>("--network") { Description = "Show this virtual network, not the default one", HelpName = "NAME" };
-        return new StateCommand<MeshAnswer>(common, AdminPaths.Mesh, json => json.MeshAnswer,
+        return new StateCommand<MeshAnswer>(common, AdminPaths.Mesh, () => AdminJson.Default.MeshAnswer,
                 (past, parsed, cancellationToken) => past.MeshAsync(parsed.GetValue(network), cancellationToken),
                 (answer, _, output) => Tables.Mesh(answer, output))
             {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Fabric.CommandLine.Commands;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -11,12 +12,12 @@ internal sealed partial class OperationCommands
 
     public Command Network(Command list)
     {
-        add(list, ["fabric network list", "fabric network list -o json | jq '.networks[].vni'"]);
-        var delete = Make("delete", "Deletes a virtual network that has no pods.", AdminPaths.DeleteNetwork,
+        tree.SetExamples(list, ["fabric network list", "fabric network list -o json | jq '.networks[].vni'"]);
+        var delete = OperationCommand.Make(tree, "delete", "Deletes a virtual network that has no pods.", AdminPaths.DeleteNetwork,
             parsed => [("network", parsed.GetValue(_network))], "fabric network delete blue");
         delete.Add(_network);
         var network = new Command("network", "Creates, lists and deletes virtual networks.") { Create(), list, delete };
-        add(network, ["fabric network create blue --subnet 10.9.0.0/16", "fabric network list", "fabric network delete blue"]);
+        tree.SetExamples(network, ["fabric network create blue --subnet 10.9.0.0/16", "fabric network list", "fabric network delete blue"]);
         return network;
     }
 
@@ -39,7 +40,7 @@ internal sealed partial class OperationCommands
             Description = "The size of each node's block. Default: 26, and 120 for IPv6", HelpName = "N[,N6]",
         };
         var routed = new Option<bool>("--routed") { Description = "Route between this and all other routed networks. Default: isolated" };
-        var create = Make("create", "Creates a virtual network. It can't be changed afterwards.", AdminPaths.CreateNetwork,
+        var create = OperationCommand.Make(tree, "create", "Creates a virtual network. It can't be changed afterwards.", AdminPaths.CreateNetwork,
             parsed =>
             [
                 ("network", parsed.GetValue(_network)), ("subnet", parsed.GetValue(subnet)), ("gateway", parsed.GetValue(gateway)),

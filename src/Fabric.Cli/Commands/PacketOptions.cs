@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -1,5 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -22,7 +25,7 @@ internal sealed class PastQuestion(CommonOptions common, HistoryOptions? history
     /// <param name="answer">Gets the moment in question: the newest, unless --at names another one.</param>
     /// <param name="about">Finds the node; without it this one answers.</param>
     /// <param name="write">Shows the answer to people. Its moment and the journal's range are printed after it.</param>
-    public async Task AnswerAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> answer, Func<DiagnosticsJson, JsonTypeInfo<T>> json,
+    public async Task AnswerAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> answer, Func<JsonTypeInfo<T>> json,
         Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params Subject[] about)
         where T : IMomentAnswer
     {

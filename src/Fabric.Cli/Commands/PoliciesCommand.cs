@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -17,7 +20,7 @@ internal sealed class PoliciesCommand
     private PoliciesCommand(CommonOptions common)
     {
         _common = common;
-        _state = new StateCommand<PoliciesAnswer>(common, AdminPaths.Policies, json => json.PoliciesAnswer,
+        _state = new StateCommand<PoliciesAnswer>(common, AdminPaths.Policies, () => AdminJson.Default.PoliciesAnswer,
             (past, _, _) => Task.FromResult(past.Policies()),
             (answer, parsed, output) => PolicyView.Write(answer, parsed.GetValue(_of), parsed.GetValue(common.Verbose), output))
         {

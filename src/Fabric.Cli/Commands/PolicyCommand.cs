@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
@@ -86,7 +89,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         }
         else
         {
-            await using var output = FabricCommand.Buffered();
+            await using var output = AnswerStream.Buffered();
             PolicyTestView.Write(answer, files.Others, output);
         }
         WaitingLine.End();

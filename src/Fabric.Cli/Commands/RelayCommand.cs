@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
 
 namespace Fabric.Cli;
 

@@ -1,6 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.Scratch;
@@ -52,12 +55,12 @@ internal sealed class ReplayCommand(CommonOptions common)
         if (parsed.GetValue(_into) is not null)
         {
             var made = await PastSwitch.MakeAsync(history, await history.StateAsync(until, cancellationToken), cancellationToken);
-            await Answer.WriteAsync(common, parsed, made, json => json.ScratchMade,
+            await Answer.WriteAsync(common, parsed, made, () => DiagnosticsJson.Default.ScratchMade,
                 (m, output) => ReplayView.Scratch(m, now, output));
             return ExitCode.Ok;
         }
         var last = until is null ? history.Horizon.LastOrdering : (await history.MomentAsync(until, cancellationToken)).Ordering;
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         await ReplayAsync(parsed, history, from, last, now, output, cancellationToken);
         return ExitCode.Ok;
     }

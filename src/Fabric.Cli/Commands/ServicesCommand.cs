@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Fabric.CommandLine.Commands;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -13,7 +14,7 @@ internal static class ServicesCommand
             Description = "Show only this Service: NAMESPACE/NAME, or one of its addresses",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var command = new StateCommand<ServicesAnswer>(common, AdminPaths.Services, json => json.ServicesAnswer,
+        var command = new StateCommand<ServicesAnswer>(common, AdminPaths.Services, () => AdminJson.Default.ServicesAnswer,
             (past, _, cancellationToken) => past.ServicesAsync(cancellationToken),
             (answer, parsed, output) => ServiceView.Write(answer, parsed.GetValue(of), parsed.GetValue(common.Verbose), output))
         {

@@ -1,4 +1,7 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -38,7 +41,7 @@ internal sealed class TimelineCommand(CommonOptions common)
         await _question.AnswerAsync(parsed, async (history, moment) => new TimelineShown(pod ?? correlation!.Value.Value, correlation is { } request
             ? await TimelineQuestion.OfRequestAsync(history, request, cancellationToken)
             : await TimelineQuestion.OfPodAsync(history, pod!, cancellationToken), PastAnswers.AsOf(history, moment)),
-            json => json.TimelineShown, (a, output, now) => new TimelineView(output, now).Write(a), cancellationToken,
+            () => DiagnosticsJson.Default.TimelineShown, (a, output, now) => new TimelineView(output, now).Write(a), cancellationToken,
             correlation is null ? Subject.Of(pod!) : Subject.Of(correlation.Value));
         return ExitCode.Ok;
     }

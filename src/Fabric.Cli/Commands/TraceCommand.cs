@@ -1,4 +1,8 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -23,7 +27,7 @@ internal sealed class TraceCommand
             """, async (parsed, cancellationToken) =>
             {
                 var answer = await trace.AnswerAsync(parsed, cancellationToken);
-                await Answer.WriteAsync(common, parsed, answer, json => json.TraceAnswer,
+                await Answer.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.TraceAnswer,
                     (a, output) => TraceView.Write(a, parsed.GetValue(common.Verbose), parsed.GetValue(common.AllNodes), output));
                 return answer.IsAnswered ? ExitCode.Ok : ExitCode.Wrong;
             });
@@ -34,7 +38,7 @@ internal sealed class TraceCommand
         var trace = new TraceCommand();
         return trace.Make("drop", "Shows which flow drops a packet or its reply, and why that flow is there.", async (parsed, cancellationToken) =>
         {
-            await Answer.WriteAsync(common, parsed, await trace.AnswerAsync(parsed, cancellationToken), json => json.TraceAnswer,
+            await Answer.WriteAsync(common, parsed, await trace.AnswerAsync(parsed, cancellationToken), () => DiagnosticsJson.Default.TraceAnswer,
                 (a, output) => TraceView.WriteEnd(a, parsed.GetValue(common.AllNodes), output));
             return ExitCode.Ok;
         });

@@ -1,5 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -33,7 +37,7 @@ internal sealed class VerifyCommand(CommonOptions common)
             var verifier = new Verifier(await _history.FindOneAsync(parsed, cancellationToken),
                 parsed.GetValue(_switch.Database)!, parsed.GetValue(_switch.RunDirectory)!, TimeProvider.System);
             var found = await verifier.VerifyAsync(cancellationToken);
-            await using var output = FabricCommand.Buffered();
+            await using var output = AnswerStream.Buffered();
             if (common.IsJson(parsed))
                 output.Write($"{JsonSerializer.Serialize(found, AdminJson.Default.Verification)}\n");
             else

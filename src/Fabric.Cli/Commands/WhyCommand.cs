@@ -1,4 +1,8 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 
 namespace Fabric.Cli;
 
@@ -48,7 +52,8 @@ internal sealed class WhyCommand(CommonOptions common)
         var answer = parsed.GetValue(_noConfirm)
             ? await why.AnswerAsync(cancellationToken)
             : await why.ConfirmAsync(WaitingLine.Interrupt, cancellationToken);
-        await Answer.WriteAsync(common, parsed, answer, json => json.WhyAnswer, (a, output) => WhyView.Write(a, parsed.GetValue(common.AllNodes), output));
+        await Answer.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.WhyAnswer,
+            (a, output) => WhyView.Write(a, parsed.GetValue(common.AllNodes), output));
         return answer.IsAnswered ? ExitCode.Ok : ExitCode.Wrong;
     }
 }

@@ -1,5 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 
 namespace Fabric.Cli;
 
@@ -40,7 +44,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         var conversion = new MetalLbConversion(objects);
         var pools = conversion.Run();
         WaitingLine.End();
-        await using (var output = FabricCommand.Buffered())
+        await using (var output = AnswerStream.Buffered())
             output.Write(ManifestText.Of(pools, common.IsJson(parsed)));
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))
             await Console.Error.WriteLineAsync($"fabric: {note}");

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.CommandLine;
 using Fabric.Kubernetes;
 
 namespace Fabric.Cli;

@@ -1,3 +1,5 @@
+using Fabric.CommandLine.Output;
+
 namespace Fabric.Cli;
 
 /// <summary>Why something is as it is, for people.</summary>

@@ -13,8 +13,6 @@ namespace Fabric.Cli;
 [JsonSerializable(typeof(BundleMade))]
 [JsonSerializable(typeof(BundleOpened))]
 [JsonSerializable(typeof(OperationAnswer))]
-[JsonSerializable(typeof(SilentNode))]
-[JsonSerializable(typeof(EncryptionReport))]
 [JsonSerializable(typeof(ReplayStep))]
 [JsonSerializable(typeof(ReplaySummary))]
 [JsonSerializable(typeof(ScratchMade))]

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 

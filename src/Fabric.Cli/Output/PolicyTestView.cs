@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

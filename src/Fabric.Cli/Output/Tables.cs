@@ -1,4 +1,5 @@
 using System.Globalization;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -62,18 +63,17 @@ internal static class Tables
     {
         output.Write($"{a.Node}: VTEP {Words.List(a.Vteps)}, pods {Words.List(a.PodCidrs)}, "
             + $"{a.Overlay ?? "no overlay yet"}{(a.Vni is { } vni ? $" VNI {vni}" : "")}\n");
-        var (isWatched, isRouted) = (a.Peers.Any(p => p.Bfd is not null), a.Peers.Any(p => p.Paths is not null));
-        var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. If(isRouted, "PATH"), .. If(isWatched, "BFD"), "SINCE"]);
+        var features = InstalledFeatures.Of<IMeshView>();
+        var (isWatched, columns) = (a.Peers.Any(p => p.Bfd is not null), features.Select(f => f.ColumnOf(a)).OfType<TableColumn<PeerEntry>>().ToList());
+        var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. columns.Select(c => c.Header), .. If(isWatched, "BFD"), "SINCE"]);
         foreach (var p in a.Peers)
         {
-            var paths = p.Paths is { IsEmpty: false } known ? Words.List(known.Select(path => Names.Of(path.Kind)).Distinct()) : "tunnel";
-            table.Add([p.Peer.Value, Words.List(p.Vteps), Words.List(p.PodCidrs), p.State, .. If(isRouted, paths), .. If(isWatched, p.Bfd ?? "-"),
+            table.Add([p.Peer.Value, Words.List(p.Vteps), Words.List(p.PodCidrs), p.State, .. columns.Select(c => c.Cell(p)), .. If(isWatched, p.Bfd ?? "-"),
                 Words.Time(p.Since, a.At)]);
         }
         table.Write(output);
-        foreach (var path in a.Peers.SelectMany(p => p.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
-            output.Write($"{path}\n");
-        EncryptionView.Write(a, output);
+        foreach (var feature in features)
+            feature.WriteDetails(a, output);
 
         static string[] If(bool isShown, string cell) => isShown ? [cell] : [];
     }

@@ -1,3 +1,4 @@
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 

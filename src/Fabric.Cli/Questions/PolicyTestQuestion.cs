@@ -1,4 +1,6 @@
 using System.Net.Http.Headers;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -1,3 +1,4 @@
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 
 namespace Fabric.Cli;

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 

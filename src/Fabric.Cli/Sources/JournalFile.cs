@@ -15,9 +15,9 @@ internal static class JournalFile
     {
         if (!File.Exists(path))
             throw new HistoryException($"there is no journal at {path}; name one with --journal");
-        await using var history = !query.IsOfServices ? await NodeHistory.OpenAsync(path, cancellationToken)
+        await using var history = !query.IsForJournalOf(new ServiceEvents()) ? await NodeHistory.OpenAsync(path, cancellationToken)
             : await ServiceHistory.OpenAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of Services beside {path}");
-        var catalog = query.IsOfServices ? ServiceEvents.Catalog : NodeHistory.Catalog;
+        var catalog = query.IsForJournalOf(new ServiceEvents()) ? ServiceEvents.Catalog : NodeHistory.Catalog;
         var filter = new EventFilter(query, catalog);
         if (filter.Learns)
         {

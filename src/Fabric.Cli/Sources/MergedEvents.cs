@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

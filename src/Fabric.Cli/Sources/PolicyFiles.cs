@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.Policy;
 
 namespace Fabric.Cli;

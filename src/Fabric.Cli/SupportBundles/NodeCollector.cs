@@ -1,6 +1,9 @@
 using System.Net.Sockets;
 using System.Text.Json;
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;

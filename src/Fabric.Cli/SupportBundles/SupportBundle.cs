@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Formats.Tar;
 using System.IO.Compression;
+using Fabric.CommandLine;
 using Fabric.History;
 
 namespace Fabric.Cli;

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 
 namespace Fabric.Cli;
@@ -82,7 +85,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         {
             await bundle.SaveAsync(file, cancellationToken);
             var made = new SupportBundleMade(file, new FileInfo(file).Length, bundle.NodeFolders.Length, redaction is not null, bundle.Missing);
-            await Answer.WriteAsync(common, parsed, made, json => json.SupportBundleMade, Write);
+            await Answer.WriteAsync(common, parsed, made, () => DiagnosticsJson.Default.SupportBundleMade, Write);
         }
         return isComplete ? ExitCode.Ok : ExitCode.Unreachable;
     }

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Fabric.Actors;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 

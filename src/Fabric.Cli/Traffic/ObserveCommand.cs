@@ -1,5 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -87,7 +91,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         var traffic = files.Length > 0 ? offline.Read(node, query, cancellationToken) : await ClusterTraffic.AskAsync(agent, node, query, cancellationToken);
         if (parsed.GetValue(_why))
             return await ExplainAsync(parsed, traffic, [.. offline.Journals], cancellationToken);
-        await using (var output = FabricCommand.Buffered())
+        await using (var output = AnswerStream.Buffered())
             Write(parsed, traffic, output);
         await WarnAsync(traffic);
         return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
@@ -117,7 +121,7 @@ internal sealed class ObserveCommand(CommonOptions common)
     private async Task FollowAsync(
         ParseResult parsed, Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> askSince, CancellationToken cancellationToken)
     {
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         var isFirst = true;
         await foreach (var traffic in new LiveTraffic(askSince, TimeProvider.System).FollowAsync(cancellationToken))
         {
@@ -141,7 +145,7 @@ internal sealed class ObserveCommand(CommonOptions common)
             ?? throw new CommandException(ExitCode.Wrong, "no flow record of that time matches: look further back with --since");
         if (!common.IsJson(parsed))
         {
-            await using var output = FabricCommand.Buffered();
+            await using var output = AnswerStream.Buffered();
             output.Write($"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n\n");
             if (TrafficWords.MasqueradedAs(record.Flow) is { } address)
                 output.Write($"A node has masqueraded this client, so the target's policies see it as {address}.\n\n");

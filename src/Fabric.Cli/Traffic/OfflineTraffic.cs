@@ -1,3 +1,4 @@
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -1,4 +1,8 @@
 using System.CommandLine;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -50,7 +54,7 @@ internal sealed class SuggestCommand(CommonOptions common)
                 ? $"policies deny the traffic of namespace {ns}: run its workloads in audit mode, and then this command again"
                 : $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
         }
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         output.Write(ManifestText.Of(suggestion.Policies, common.IsJson(parsed)));
         return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.Cli;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 using Fabric.Policy;
 

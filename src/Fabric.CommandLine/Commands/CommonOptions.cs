@@ -1,10 +1,11 @@
 using System.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Commands;
 
 /// <summary>The options that every command takes.</summary>
-internal sealed class CommonOptions
+public sealed class CommonOptions
 {
     public const string SocketVariable = "FABRIC_ADMIN_SOCKET";
 

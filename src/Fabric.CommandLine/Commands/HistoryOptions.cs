@@ -1,11 +1,12 @@
 using System.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Commands;
 
 /// <summary>The options of commands that read journals instead of asking the agent.</summary>
-internal sealed class HistoryOptions
+public sealed class HistoryOptions
 {
     public const string JournalVariable = "FABRIC_JOURNAL";
 

@@ -1,16 +1,18 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Commands;
 
 /// <summary>A question about the node's state. The agent answers it for the present, a journal for any moment that it knows.</summary>
 /// <param name="path">The path of the agent's answer on its admin socket.</param>
 /// <param name="past">Answers from a journal.</param>
 /// <param name="write">Shows either answer to people.</param>
-internal sealed class StateCommand<T>(CommonOptions common, string path, Func<AdminJson, JsonTypeInfo<T>> json,
+internal sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
     Func<PastAnswers, ParseResult, CancellationToken, Task<T>> past, Action<T, ParseResult, TextWriter> write)
     where T : IMomentAnswer
 {
@@ -40,7 +42,7 @@ internal sealed class StateCommand<T>(CommonOptions common, string path, Func<Ad
     {
         if (!IsOfThePast(parsed))
         {
-            return await NodeQuestion.AskAsync(common, parsed, path + Query(parsed), json(AdminJson.Default),
+            return await NodeQuestion.AskAsync(common, parsed, path + Query(parsed), json(),
                 (answer, output) => write(answer, parsed, output), null, cancellationToken, Remark, Select is null ? null : answer => Select(parsed, answer));
         }
         var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
@@ -53,10 +55,10 @@ internal sealed class StateCommand<T>(CommonOptions common, string path, Func<Ad
     public async Task ShowAsync(T answer, ParseResult parsed)
     {
         answer = Select is null ? answer : Select(parsed, answer);
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         if (common.IsJson(parsed))
         {
-            output.Write($"{JsonSerializer.Serialize(answer, json(AdminJson.Default))}\n");
+            output.Write($"{JsonSerializer.Serialize(answer, json())}\n");
             return;
         }
         write(answer, parsed, output);

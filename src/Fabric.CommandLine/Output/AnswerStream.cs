@@ -1,7 +1,7 @@
 using Fabric.Messages;
 using Microsoft.Win32.SafeHandles;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>Standard output; the first write ends the waiting line.</summary>
 internal sealed class AnswerStream : WriteOnlyStream
@@ -32,4 +32,7 @@ internal sealed class AnswerStream : WriteOnlyStream
         // In a file it would go by a position of its own, and write over what other processes add.
         return stdout.CanSeek ? Console.OpenStandardOutput() : stdout;
     }
+
+    /// <summary>Standard output that is written when it is flushed or full.</summary>
+    public static StreamWriter Buffered() => new(new AnswerStream(), bufferSize: 16 * 1024);
 }

@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>The moment that an answer describes, and the range of the journal.</summary>
 internal static class AsOfLines

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using YamlDotNet.Serialization;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>Kubernetes objects as kubectl apply takes them: YAML documents, or a JSON List.</summary>
 internal static class ManifestText

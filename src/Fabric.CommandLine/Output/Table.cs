@@ -1,9 +1,9 @@
 using System.Text;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>Plain aligned columns, two blanks between them.</summary>
-internal sealed class Table(params string[] headers)
+public sealed class Table(params string[] headers)
 {
     private readonly List<string[]> _rows = [];
 

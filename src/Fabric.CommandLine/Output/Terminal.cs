@@ -1,4 +1,4 @@
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>How wide lines may be.</summary>
 internal static class Terminal

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>
 /// Tells a user at a terminal that a question takes longer than a second, and how much was read for it. It disappears before the answer.

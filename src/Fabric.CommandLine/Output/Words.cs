@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Output;
 
 /// <summary>How values are shown to people.</summary>
-internal static class Words
+public static class Words
 {
     private const int IdCharacters = 12;
 

@@ -5,10 +5,10 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>Asks the agent on its admin socket.</summary>
-internal sealed class AgentClient : IDisposable
+public sealed class AgentClient : IDisposable
 {
     // Longer than the agent's own deadline for its event loop, so that the agent's explanation arrives.
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);

@@ -1,11 +1,13 @@
 using System.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>Copies of other nodes' journals, which their agents have sent. They are gone when the command ends.</summary>
-internal static class FetchedJournals
+public static class FetchedJournals
 {
     private static DirectoryInfo? s_folder;
 

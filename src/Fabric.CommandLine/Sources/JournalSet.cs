@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>The journals of one or several nodes, opened together and read as of one time.</summary>
-internal sealed class JournalSet : IAsyncDisposable
+public sealed class JournalSet : IAsyncDisposable
 {
     private readonly List<NodeHistory> _histories = [];
 

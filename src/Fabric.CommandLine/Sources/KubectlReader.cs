@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>Reads objects through kubectl, so that every kind of login works that kubectl knows.</summary>
 internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader

@@ -1,12 +1,14 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>Asks this node's agent, another node's, or all of them, and shows each answer.</summary>
-internal static class NodeQuestion
+public static class NodeQuestion
 {
     /// <summary>Each request takes one of the admin socket's 64 connections, and the agent closes further ones.</summary>
     public const int MaxParallelRequests = 16;
@@ -32,7 +34,8 @@ internal static class NodeQuestion
         {
             if (await asked.Answer is (var body, var answer, null))
             {
-                await ShowAsync(common, parsed, Selected(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{remark}{asked.Node}:\n", cancellationToken);
+                await ShowAsync(common, parsed, Selected(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{remark}{asked.Node}:\n",
+                    cancellationToken);
                 code = Math.Max(code, exitCode?.Invoke(answer!) ?? ExitCode.Ok);
             }
             else
@@ -72,7 +75,7 @@ internal static class NodeQuestion
         if (common.IsJson(parsed))
         {
             await using var stdout = new AnswerStream();
-            var line = JsonSerializer.SerializeToUtf8Bytes(new SilentNode(node, fault), DiagnosticsJson.Default.SilentNode);
+            var line = JsonSerializer.SerializeToUtf8Bytes(new SilentNode(node, fault), AdminJson.Default.SilentNode);
             await stdout.WriteAsync((byte[])[.. line, (byte)'\n'], cancellationToken);
         }
         await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {fault}");
@@ -131,11 +134,8 @@ internal static class NodeQuestion
             await stdout.WriteAsync(body, cancellationToken);
             return;
         }
-        await using var output = FabricCommand.Buffered();
+        await using var output = AnswerStream.Buffered();
         output.Write(heading);
         write(answer, output);
     }
 }
-
-/// <summary>Stands in the place of an answer that did not come.</summary>
-internal sealed record SilentNode(NodeName Node, string Error);

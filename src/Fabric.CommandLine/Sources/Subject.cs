@@ -1,12 +1,13 @@
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>What a question is about, and which node can answer it.</summary>
 /// <param name="Name">A pod, a container, an interface, an address or a request, as the user calls it.</param>
 /// <param name="Events">Finds its events on a node that no longer has it; null if events are not found by such a name.</param>
-internal sealed record Subject(string Name, EventQuery? Events)
+public sealed record Subject(string Name, EventQuery? Events)
 {
     /// <summary>A pod as NAMESPACE/NAME, a container's id, an interface's name on the host, or an address.</summary>
     public static Subject Of(string name) => new(name,

@@ -5,7 +5,7 @@ using Fabric.Kubernetes;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
 internal static class YamlObjects

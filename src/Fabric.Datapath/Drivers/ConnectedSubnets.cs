@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
-using Fabric.Datapath.Drivers;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Datapath.Drivers;
 
 /// <summary>The subnets that this node reaches without a router, as the main table has them now.</summary>
 public sealed class ConnectedSubnets(RouteNetlink host)
@@ -27,7 +26,7 @@ public sealed class ConnectedSubnets(RouteNetlink host)
 
     /// <summary>The peer's VTEP; if that is of the other IP family, another of its addresses on the VTEP's link.</summary>
     /// <returns>Null if a router is between the nodes.</returns>
-    internal ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
+    public ConnectedAddress? NextHopTo(TunnelEvent.TunnelOpened peer, bool isV6)
     {
         ConnectedAddress[] vteps = [.. peer.Vteps.Select(Find).OfType<ConnectedAddress>()];
         return peer.Vteps.Any(vtep => vtep.IsV6 == isV6)
@@ -39,4 +38,4 @@ public sealed class ConnectedSubnets(RouteNetlink host)
         _subnets.Where(s => s.Subnet.Contains(address)).Select(s => new ConnectedAddress(address, s.LinkIndex)).FirstOrDefault();
 }
 
-internal sealed record ConnectedAddress(IpAddress Address, int LinkIndex);
+public sealed record ConnectedAddress(IpAddress Address, int LinkIndex);

@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>A raw socket for any number of ICMP echo requests at the same time (RFC 792, RFC 4443).</summary>
 /// <remarks>System.Net's Ping opens a socket for each request, and the kernel hands every answer to each of them. Any thread.</remarks>
-internal sealed class EchoSocket : IDisposable
+public sealed class EchoSocket : IDisposable
 {
     private const int HeaderLength = 8;
 
@@ -123,7 +123,7 @@ internal sealed class EchoSocket : IDisposable
     public void Dispose() => _socket.Dispose();
 
     /// <summary>One machine that is asked; disposing ends the wait for its answer.</summary>
-    internal sealed class Question(EchoSocket socket, IpAddress machine, ushort sequence) : IDisposable
+    public sealed class Question(EchoSocket socket, IpAddress machine, ushort sequence) : IDisposable
     {
         private readonly TaskCompletionSource<bool> _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -15,7 +15,7 @@ namespace Fabric.Datapath.Drivers;
 /// The node's own end of the bridge in the kernel: gateway and host identity, routes to all pods, kernel settings, nft rules
 /// (docs/architecture.md, node identity and gateway device).
 /// </summary>
-internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? changing)
+public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? changing)
     : IDisposable
 {
     /// <summary>RTPROT_KERNEL (linux/rtnetlink.h).</summary>
@@ -208,7 +208,7 @@ internal sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnec
         TargetPort = port.Port.ContainerPort,
     };
 
-    internal static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
+    public static IPNetwork ToNetwork(Cidr cidr) => new(cidr.Network.ToNet(), cidr.PrefixLength);
 
     public void Dispose()
     {

@@ -63,6 +63,12 @@ public interface IKernel
     /// <summary>The MTU of an interface of the node in bytes; null if there is none of that name.</summary>
     Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Gives both ends of an attachment's veth pair the MTU of its request. An end with an MTU other than <paramref name="formerBytes"/> keeps it.
+    /// </summary>
+    /// <returns>False if the pod's network namespace can't be opened.</returns>
+    Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken);
+
     /// <summary>All host ends with Fabric's alias.</summary>
     Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken);
 

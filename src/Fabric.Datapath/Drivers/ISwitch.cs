@@ -42,7 +42,7 @@ public interface ISwitch
     ImmutableSortedSet<string> ForeignPorts { get; }
 
     /// <summary>The paths that are watched, by peer, as last heard from OVSDB.</summary>
-    ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; }
+    ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; }
 
     /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="Paths"/>, <see cref="BridgeFault"/> or <see cref="IsConnected"/> has changed.</summary>
     Action? Changed { get; set; }
@@ -134,7 +134,7 @@ public sealed record WantedPath(NodeName Peer, IpAddress Local, IpAddress Remote
 /// <summary>What Open vSwitch's BFD (RFC 5880) says of the path to a peer.</summary>
 /// <param name="State"><c>up</c>, <c>down</c>, <c>init</c> or <c>admin_down</c>; null while Open vSwitch has not said anything.</param>
 /// <param name="Diagnostic">Why the session was last taken down, in Open vSwitch's words; null if it never was.</param>
-public sealed record PeerPath(NodeName Peer, string? State, string? Diagnostic)
+public sealed record BfdStatus(NodeName Peer, string? State, string? Diagnostic)
 {
     public bool IsUp => State == "up";
 }

@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Drivers;
 
 /// <summary>Asks the kernel away from the event loop, and gives all its refusals the one form of <see cref="KernelException"/>.</summary>
-internal static class KernelCall
+public static class KernelCall
 {
     public static Task<T> RunAsync<T>(string operation, Func<T> work, CancellationToken cancellationToken) => Task.Run(() =>
     {

@@ -175,6 +175,21 @@ public sealed class LinuxKernel : IKernel, IDisposable
     public Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken) =>
         RunAsync($"read the MTU of {name}", () => _host.FindLink(name.Value)?.MtuBytes, cancellationToken);
 
+    public Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken) =>
+        KernelCall.RunAsync($"set the MTU of {request.Attachment}", () =>
+        {
+            using var sandbox = LinuxSandbox.Find(request.Sandbox);
+            if (sandbox is null)
+                return false;
+            using RouteNetlink host = RouteNetlink.Open(), pod = RouteNetlink.OpenIn(sandbox);
+            foreach (var (side, name) in new[] { (host, request.HostInterface), (pod, request.Attachment.IfName) })
+            {
+                if (side.FindLink(name.Value) is { } link && link.MtuBytes == formerBytes)
+                    side.ChangeLink(link.Index, new LinkChange { MtuBytes = request.MtuBytes });
+            }
+            return true;
+        }, cancellationToken);
+
     public Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken) =>
         RunAsync("list links", () =>
         {

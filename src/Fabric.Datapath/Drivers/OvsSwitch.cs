@@ -56,7 +56,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     public ImmutableSortedSet<string> ForeignPorts => _database.ForeignPorts;
 
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths => _database.Ports?.Paths ?? ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths => _database.Ports?.Paths ?? ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     public Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken) =>
         _database.ReadPortRecordsAsync(bridge, cancellationToken);

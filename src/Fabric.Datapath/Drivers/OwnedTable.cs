@@ -5,7 +5,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>An nft table that is Fabric's alone. Whenever it differs from what was written, it is replaced.</summary>
 /// <param name="name">FAMILY NAME</param>
-internal sealed partial class OwnedTable(string name) : IDisposable
+public sealed partial class OwnedTable(string name) : IDisposable
 {
     private readonly Nftables _nftables = Nftables.Open();
     private string _text = "";

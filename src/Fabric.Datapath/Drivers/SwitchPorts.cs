@@ -20,7 +20,7 @@ internal sealed class SwitchPorts(string owner)
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> ByName { get; private set; } =
         ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
 
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     /// <summary>Whether a port or interface that Fabric did not make, on whatever bridge, has this name.</summary>
     public bool IsTaken(InterfaceName name) => _strangers.ContainsValue(name.Value);
@@ -28,7 +28,7 @@ internal sealed class SwitchPorts(string owner)
     public void Reset(OvsdbSnapshot snapshot)
     {
         ByName = ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
-        Paths = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+        Paths = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
         _strangers.Clear();
         foreach (var (uuid, row) in snapshot["Port"])
             NoteStranger(uuid, row);
@@ -77,7 +77,7 @@ internal sealed class SwitchPorts(string owner)
         if (PeerOf(row) is { } peer)
         {
             var diagnostic = row["bfd_status"]["diagnostic"]?.AsString();
-            Paths = Paths.SetItem(peer, new PeerPath(
+            Paths = Paths.SetItem(peer, new BfdStatus(
                 peer, row["bfd_status"]["state"]?.AsString(), diagnostic == NoDiagnostic ? null : diagnostic));
         }
     }

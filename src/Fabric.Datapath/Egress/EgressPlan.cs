@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Egress;
 /// <summary>The flows by which pods leave the cluster under a fixed address. Without an egress object in the cluster there are none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
-internal sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
+public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
 {
     /// <summary>The kind of the owners of pods' flows.</summary>
     private const string PodKind = "pod-egress";

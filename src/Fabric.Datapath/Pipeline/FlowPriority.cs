@@ -1,18 +1,18 @@
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>The priorities, by table; the highest match wins (OpenFlow 1.5.1, 5.3).</summary>
-internal static class FlowPriority
+public static class FlowPriority
 {
     /// <summary>The priority of each table's default flow.</summary>
-    internal const ushort Default = 0;
+    public const ushort Default = 0;
 
-    internal static class Classifier
+    public static class Classifier
     {
         internal const ushort TaggedFrame = 300;
-        internal const ushort Plaintext = 200;
-        internal const ushort Refragmented = 140;
-        internal const ushort Direct = 130;
-        internal const ushort UnknownDirect = 120;
+        public const ushort Plaintext = 200;
+        public const ushort Refragmented = 140;
+        public const ushort Direct = 130;
+        public const ushort UnknownDirect = 120;
         internal const ushort NodeIdentity = 110;
         internal const ushort EgressRedirect = 107;
         internal const ushort EgressAnswer = 105;
@@ -137,9 +137,9 @@ internal static class FlowPriority
         internal const ushort NextRound = 1;
     }
 
-    internal static class Forward
+    public static class Forward
     {
-        internal const ushort TunneledProbe = 410;
+        public const ushort TunneledProbe = 410;
         internal const ushort ReplyToGateway = 400;
         internal const ushort Refused = 350;
         internal const ushort LocalAddress = 300;
@@ -147,7 +147,7 @@ internal static class FlowPriority
         internal const ushort EgressToCluster = 220;
         internal const ushort EgressOfPeer = 210;
         internal const ushort FromTunnel = 200;
-        internal const ushort DirectPeer = 155;
+        public const ushort DirectPeer = 155;
         internal const ushort Peer = 150;
         internal const ushort UnknownInCluster = 100;
         internal const ushort NotOutside = 70;
@@ -172,18 +172,18 @@ internal static class FlowPriority
         internal const ushort New = 100;
     }
 
-    internal static class Output
+    public static class Output
     {
-        internal const ushort SizeCheck = 340;
+        public const ushort SizeCheck = 340;
         internal const ushort AnswerToMasqueraded = 330;
         internal const ushort AnswerOfService = 320;
-        internal const ushort DirectOfHost = 315;
+        public const ushort DirectOfHost = 315;
         internal const ushort AnswerToEgress = 310;
     }
 
-    internal static class TunnelMtu
+    public static class TunnelMtu
     {
-        internal const ushort Oversize = 200;
-        internal const ushort Fragment = 100;
+        public const ushort Oversize = 200;
+        public const ushort Fragment = 100;
     }
 }

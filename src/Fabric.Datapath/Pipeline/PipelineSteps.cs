@@ -5,15 +5,15 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>The pieces that several features' flows are made of.</summary>
-internal static class PipelineSteps
+public static class PipelineSteps
 {
     /// <summary>The table that Forward's packets go to.</summary>
-    internal const PipelineTable AfterForward = PipelineTable.IngressAdmin;
+    public const PipelineTable AfterForward = PipelineTable.IngressAdmin;
 
     /// <summary>The table for tracked packets while there are no services.</summary>
-    internal const PipelineTable AfterConntrackState = PipelineTable.EgressAdmin;
+    public const PipelineTable AfterConntrackState = PipelineTable.EgressAdmin;
 
-    internal static Flow Flow(
+    public static Flow Flow(
         Cookie cookie, PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
         new()
         {
@@ -24,10 +24,10 @@ internal static class PipelineSteps
             Actions = ActionList.Create(actions),
         };
 
-    internal static FlowAction Goto(PipelineTable table) => FlowAction.GotoTable((byte)table);
+    public static FlowAction Goto(PipelineTable table) => FlowAction.GotoTable((byte)table);
 
     /// <summary>What Classifier does with a packet whose origin it knows.</summary>
-    internal static ActionList Enter(
+    public static ActionList Enter(
         NetworkParameters network, PacketSource source, PipelineTable next, bool fromNode = false) =>
     [
         FlowAction.Load(RegisterLayout.SourceAndNode, RegisterLayout.Encode(source, fromNode)),
@@ -40,10 +40,10 @@ internal static class PipelineSteps
     /// Takes a hop from the TTL between pods of the default network, which have a router between them. All addresses of a virtual network are on one
     /// link, where some protocols allow no hop (BGP, RFC 5082).
     /// </summary>
-    internal static ActionList Hop(NetworkParameters network) => network.Gateway is null ? [] : [FlowAction.DecTtl];
+    public static ActionList Hop(NetworkParameters network) => network.Gateway is null ? [] : [FlowAction.DecTtl];
 
     /// <summary>Sends a packet to the host. The host's routing decrements the TTL, so the pipeline does not.</summary>
-    internal static ActionList ToGateway(NetworkParameters network, GatewayEndpoint gateway, PipelineTable next) =>
+    public static ActionList ToGateway(NetworkParameters network, GatewayEndpoint gateway, PipelineTable next) =>
     [
         FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),
         FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
@@ -51,40 +51,40 @@ internal static class PipelineSteps
         Goto(next),
     ];
 
-    internal static Match OfNetwork(this Match match, NetworkParameters network) =>
+    public static Match OfNetwork(this Match match, NetworkParameters network) =>
         match.Reg(RegisterLayout.Network, network.Vni.Value);
 
     /// <summary>Packets of this network and of all others that the router joins it with.</summary>
-    internal static Match OfRouted(this Match match, NetworkParameters network) => match.Reg(RegisterLayout.Zone, network.ConntrackZone);
+    public static Match OfRouted(this Match match, NetworkParameters network) => match.Reg(RegisterLayout.Zone, network.ConntrackZone);
 
-    internal static Match OfSource(this Match match, PacketSource source) =>
+    public static Match OfSource(this Match match, PacketSource source) =>
         match.Reg(RegisterLayout.Source, (uint)source);
 
-    internal static Match From(this Match match, Fabric.Messages.OfPort port) =>
+    public static Match From(this Match match, Fabric.Messages.OfPort port) =>
         match.InPort(new Fabric.Ovs.OpenFlow.OfPort(port.Value));
 
-    internal static Match From(this Match match, Cidr block) => block.IsV6
+    public static Match From(this Match match, Cidr block) => block.IsV6
         ? match.Ipv6().Ipv6Src(block.Network.ToNet(), block.PrefixLength)
         : match.Ip().NwSrc(block.Network.ToNet(), block.PrefixLength);
 
-    internal static Match From(this Match match, IpAddress address) => match.From(Whole(address));
+    public static Match From(this Match match, IpAddress address) => match.From(Whole(address));
 
-    internal static Match To(this Match match, Cidr block) => block.IsV6
+    public static Match To(this Match match, Cidr block) => block.IsV6
         ? match.Ipv6().Ipv6Dst(block.Network.ToNet(), block.PrefixLength)
         : match.Ip().NwDst(block.Network.ToNet(), block.PrefixLength);
 
-    internal static Match To(this Match match, IpAddress address) => match.To(Whole(address));
+    public static Match To(this Match match, IpAddress address) => match.To(Whole(address));
 
     /// <summary>A request for the MAC of an address: an ARP request or a neighbour solicitation.</summary>
-    internal static Match AsksFor(this Match match, Cidr block) => block.IsV6
+    public static Match AsksFor(this Match match, Cidr block) => block.IsV6
         ? match.Icmp6().IcmpV6Type(NdType.Solicitation).NdTarget(block.Network.ToNet(), block.PrefixLength)
         : match.Arp().ArpTpa(block.Network.ToNet(), block.PrefixLength);
 
-    internal static Match AsksFor(this Match match, IpAddress address) => match.AsksFor(Whole(address));
+    public static Match AsksFor(this Match match, IpAddress address) => match.AsksFor(Whole(address));
 
-    internal static Match Family(bool v6) => v6 ? Match.Any.Ipv6() : Match.Any.Ip();
+    public static Match Family(bool v6) => v6 ? Match.Any.Ipv6() : Match.Any.Ip();
 
-    internal static EthAddr ToEthAddr(this MacAddress mac) => new(mac.Bits);
+    public static EthAddr ToEthAddr(this MacAddress mac) => new(mac.Bits);
 
     private static Cidr Whole(IpAddress address) => new(address, address.Width);
 }

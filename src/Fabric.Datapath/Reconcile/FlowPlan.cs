@@ -216,7 +216,7 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 
     private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
-    internal static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
+    public static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
 
     /// <summary>
     /// A virtual network's parameters. It shares only the tunnel port, the overlay's UDP port and this node's VTEPs with the default network.

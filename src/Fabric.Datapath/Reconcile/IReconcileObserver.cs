@@ -19,7 +19,7 @@ public interface IReconcileObserver
 
     void DriftFound(int foreign, int missing, bool repaired);
 
-    void PathChanged(PeerPath path);
+    void PathChanged(BfdStatus path);
 
     void ForeignGroupsFound(int count, bool removed);
 

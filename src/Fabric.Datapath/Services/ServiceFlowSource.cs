@@ -10,7 +10,7 @@ namespace Fabric.Datapath.Services;
 
 /// <summary>The flows of Services, and the groups that choose their endpoints.</summary>
 /// <param name="nodePorts">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>
-internal sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
+public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
 {
     private readonly KeptEndpoints _kept = new();
     private FrontendPlan? _frontends;

@@ -13,7 +13,7 @@ namespace Fabric.Datapath.Services;
 /// </param>
 /// <param name="NodePortCidrs">Which of the node's addresses have node ports; empty: all.</param>
 /// <param name="MinConntrackEntries">The least size of the conntrack table with mappings; 0: its size and timeouts stay as they are.</param>
-internal sealed record ServiceHostSetup(
+public sealed record ServiceHostSetup(
     bool Refuses, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
     : IHostSetup
 {

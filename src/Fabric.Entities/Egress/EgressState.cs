@@ -8,7 +8,7 @@ namespace Fabric.Entities;
 /// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are ways, it is not known of a pod that is missing whether one is for it.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IStateSlice
+    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource
 {
     public static EgressState Empty { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressWay>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
@@ -29,6 +29,8 @@ public sealed record EgressState(
     public bool IsEmpty => Ways.IsEmpty;
 
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("egress", EgressStateJson.Default.EgressState);
+
+    bool IPeerPathSource.UsesTunnel => !IsEmpty;
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
 

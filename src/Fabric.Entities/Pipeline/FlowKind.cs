@@ -1,7 +1,8 @@
 namespace Fabric.Entities;
 
 /// <summary>
-/// What a flow is there for, as the low half of a cookie's first octet. The numbers are a storage format.
+/// What a flow is there for, as the low half of a cookie's first octet. The numbers are a storage format. Features declare those from 4 on, which
+/// docs/ovs-pipeline.md lists.
 /// </summary>
 public enum FlowKind : byte
 {
@@ -25,10 +26,4 @@ public enum FlowKind : byte
 
     /// <summary>Under which address pods leave the cluster.</summary>
     Egress = 6,
-
-    /// <summary>Paths to peers without encapsulation.</summary>
-    Routing = 7,
-
-    /// <summary>Strict encryption.</summary>
-    Encryption = 8,
 }

@@ -12,7 +12,7 @@ public sealed class ServiceRecorder : IEntity<ServiceRecorder.State>
 
     public sealed record State;
 
-    public string Kind => ServiceEvents.StreamKind;
+    public string Kind => ServiceEvents.Kind;
 
     // A failed append leaves no gap to record: the writer's next event is the difference to what the journal has.
     public StreamKind StreamKind => StreamKind.Decision;

@@ -12,7 +12,7 @@ namespace Fabric.Entities;
 /// <remarks>
 /// A value that later ones share most of their memory with. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
 /// </remarks>
-public sealed class ServiceState : IStateSlice
+public sealed class ServiceState : IServiceProxyState
 {
     private const int PageSize = 128;
 

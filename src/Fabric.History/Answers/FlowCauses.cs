@@ -35,7 +35,7 @@ internal static class FlowCauses
         .. state.Tunnels.Keys.Select(peer => Tunnel.Id(peer)),
         .. state.NetworkTunnels.Keys,
         .. state.Networks.Keys.Select(n => new PersistenceId(Owners.NetworkKind, n.Value)),
-        .. state.Agent is { } agent ? HistoryFeatures.Of<IFlowOwner>().SelectMany(f => f.OwnersIn(state, agent.Node)) : [],
+        .. state.Agent is { } agent ? InstalledFeatures.Of<IFlowOwner>().SelectMany(f => f.OwnersIn(state, agent.Node)) : [],
         .. state.Bridge.Configured is { } bridge ? new[] { Bridge.Id(bridge.Bridge) } : [],
     ];
 }

@@ -5,7 +5,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 namespace Fabric.History;
 
 /// <summary>A feature's part in <c>ports</c> and <c>verify</c>.</summary>
-internal interface IPortDetails
+public interface IPortDetails : IContribution
 {
     PortEntry AddTo(PortEntry entry, PortState port, NodeState state);
 

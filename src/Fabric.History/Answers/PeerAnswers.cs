@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Cluster;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.History;
@@ -16,7 +15,7 @@ public static class PeerAnswers
     {
         var states = members.Where(m => !m.IsFormer).ToDictionary(m => m.Node, m => Names.Of(m.State));
         var bridge = at.State.Bridge.Configured;
-        return new MeshAnswer(
+        var mesh = new MeshAnswer(
             at.At, at.Node, bridge is null ? null : Names.Of(bridge.Overlay), network?.Vni ?? bridge?.Vni,
             bridge?.Vteps ?? [], network?.Blocks ?? at.State.PodCidrs,
             [
@@ -24,11 +23,9 @@ public static class PeerAnswers
                     ? at.State.Tunnels.Values
                     : at.State.NetworkTunnels.Values.Where(t => t.Network == network.Network)).Select(t => new PeerEntry(
                     t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, states.GetValueOrDefault(t.Peer, "open"),
-                    since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer),
-                    network is null && at.State.Routing.Mode != RoutingMode.Tunnel
-                        ? [.. t.PodCidrs.Select(cidr => at.State.Routing.PathTo(t.Peer, cidr)).OfType<PeerRoute>()] : null,
-                    EncryptionHistory.OfPeer(at.State.Encryption, t.Peer))),
-            ], at.AsOf, EncryptionHistory.OfNode(at.State.Encryption));
+                    since.TryGetValue(t.Peer, out var changed) ? changed : null, bfd(t.Peer))),
+            ], at.AsOf);
+        return InstalledFeatures.Of<IMeshDetails>().Aggregate(mesh, (answer, feature) => feature.AddTo(answer, at.State, network?.Network));
     }
 
     /// <summary>The error text for a network that the node is not in.</summary>

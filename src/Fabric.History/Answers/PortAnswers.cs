@@ -9,7 +9,7 @@ public static class PortAnswers
     public static PortsAnswer Ports(StateAt at, IReadOnlyDictionary<AttachmentId, PortTimes> times) => new(
         at.At, at.Node, at.State.Ordering,
         [
-            .. at.State.Ports.Select(p => HistoryFeatures.Of<IPortDetails>().Aggregate(
+            .. at.State.Ports.Select(p => InstalledFeatures.Of<IPortDetails>().Aggregate(
                 new PortEntry(p.Key.Container, p.Key.IfName, p.Value.Request?.Pod, p.Value.Request?.Network, Names.Of(p.Value.Stage),
                     times.GetValueOrDefault(p.Key)?.StageSince, p.Value.Addresses, p.Value.OfPort,
                     p.Value.Request?.HostInterface, p.Value.Request?.Mac, p.Value.Retries, p.Value.Request?.Virtual?.Network),

@@ -22,7 +22,7 @@ public sealed partial class Redaction
         using var document = JsonDocument.Parse(payload);
         var output = new ArrayBufferWriter<byte>(payload.Length + 64);
         using (var writer = new Utf8JsonWriter(output, new JsonWriterOptions { SkipValidation = true }))
-            Write(writer, document.RootElement, kind is ServiceEvents.StreamKind or "pod" ? kind : "", "");
+            Write(writer, document.RootElement, kind is ServiceEvents.Kind or "pod" ? kind : "", "");
         return output.WrittenMemory;
     }
 
@@ -51,7 +51,7 @@ public sealed partial class Redaction
                 writer.WriteStringValue(Value(value.GetString()!, name, owner));
                 break;
             // Services have no texts: their numbers are those of frontends.
-            case JsonValueKind.Number when name is "added" or "removed" or "programmed" && owner != ServiceEvents.StreamKind && value.TryGetInt64(out var text):
+            case JsonValueKind.Number when name is "added" or "removed" or "programmed" && owner != ServiceEvents.Kind && value.TryGetInt64(out var text):
                 writer.WriteNumberValue(_texts.GetValueOrDefault(text, pseudonyms.Number(text)));
                 break;
             default:

@@ -98,13 +98,12 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
             _causes.TryAdd(CauseSet.Of(stream).Id, CauseSet.Of(redacted).Id);
         // The flows of Services name a stream that is in another journal.
         if (stream.Kind == "node" && redacted != stream)
-            Stream(new PersistenceId(ServiceEvents.StreamKind, stream.Key));
+            Stream(new PersistenceId(ServiceEvents.Kind, stream.Key));
         return redacted;
     }
 
     private static bool IsPerNode(PersistenceId stream) =>
-        stream.Kind is "node" or "node-networks" or PoliciesChanged.StreamKind or EgressChanged.StreamKind or ServiceEvents.StreamKind
-            or RoutingChanged.StreamKind or BgpEvent.StreamKind or EncryptionEvent.StreamKind;
+        stream.Kind is NodeLife.PersistenceKind or NodeNetworks.PersistenceKind || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
 
     private string Node(string name) => Known("node", name);
 

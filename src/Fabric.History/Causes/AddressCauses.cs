@@ -21,7 +21,7 @@ public sealed class AddressCauses(NodeHistory history)
         found.AddRange(await new FloatingCauses(history).ExplainAsync(address, past.Moment, cancellationToken));
         if (found.Count == 0)
             found.AddRange(await FreeAsync(address, past, cancellationToken));
-        foreach (var feature in HistoryFeatures.Of<IAddressSource>())
+        foreach (var feature in InstalledFeatures.Of<IAddressSource>())
             found.AddRange(await feature.ExplainAsync(history, address, past, cancellationToken));
         return found.Count > 0 ? found.ToImmutable() : [new AddressFinding(Nobodys(address, past.State), CauseChain.Empty)];
     }

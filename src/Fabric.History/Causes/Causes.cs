@@ -54,7 +54,7 @@ public sealed class Causes(NodeHistory history)
         if (!Cookie.TryRead(cookie, out var ours))
             return null;
         var id = (long)ours.CauseSet;
-        foreach (var feature in HistoryFeatures.Of<IFlowOwner>().Where(f => f.Kind == ours.Kind))
+        foreach (var feature in InstalledFeatures.Of<IFlowOwner>().Where(f => f.Kind == ours.Kind))
         {
             if ((await feature.UnnamedOwnersAsync(history, cancellationToken)).Where(s => CauseSet.Of(s).Id == id).ToList() is [var unnamed, ..])
                 return unnamed;

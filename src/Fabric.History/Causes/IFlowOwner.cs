@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A feature's part in <c>why</c>: the objects that its flows follow from.</summary>
-internal interface IFlowOwner
+public interface IFlowOwner : IContribution
 {
     /// <summary>The kind in the cookies of its flows.</summary>
     FlowKind Kind { get; }

@@ -21,5 +21,5 @@ public static class Owners
         { } id => FeatureOf(id)?.Describe(id) ?? id.Value,
     };
 
-    internal static IFlowOwner? FeatureOf(PersistenceId owner) => HistoryFeatures.Of<IFlowOwner>().FirstOrDefault(f => f.Describe(owner) is not null);
+    internal static IFlowOwner? FeatureOf(PersistenceId owner) => InstalledFeatures.Of<IFlowOwner>().FirstOrDefault(f => f.Describe(owner) is not null);
 }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A feature's part in <c>diff</c>.</summary>
-internal interface IDiffSource
+public interface IDiffSource : IContribution
 {
     IEnumerable<StateItem> Items(NodeState state, NodeName node);
 

@@ -9,7 +9,7 @@ namespace Fabric.History;
 /// <param name="Facts">What is known of it, each with a name.</param>
 /// <param name="Told">The events that explain it.</param>
 /// <param name="Pod">The pod that it belongs to, if any.</param>
-internal sealed record StateItem(
+public sealed record StateItem(
     string Kind, string Key, string Name, ImmutableArray<(string Name, string Value)> Facts, ToldBy Told, PodRef? Pod = null)
 {
     /// <summary>What differs in a later state of the same item; null if nothing does.</summary>

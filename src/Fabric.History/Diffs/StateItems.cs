@@ -11,7 +11,7 @@ internal static class StateItems
     /// <param name="members">Null if the journal does not know them.</param>
     public static IEnumerable<StateItem> Of(NodeState state, PastMembers? members) =>
         Ports(state).Concat(Addresses(state)).Concat(Peers(state)).Concat(Own(state))
-            .Concat(state.Agent is { } agent ? HistoryFeatures.Of<IDiffSource>().SelectMany(f => f.Items(state, agent.Node)) : [])
+            .Concat(state.Agent is { } agent ? InstalledFeatures.Of<IDiffSource>().SelectMany(f => f.Items(state, agent.Node)) : [])
             .Concat(members is null ? [] : Members(state, members));
 
     private static IEnumerable<StateItem> Ports(NodeState state) => state.Ports.Select(p => new StateItem(
@@ -23,7 +23,7 @@ internal static class StateItems
         ], new ToldBy(Port.Id(p.Key)), p.Value.Request?.Pod));
 
     private static string NetworkOf(PortState port) =>
-        HistoryFeatures.Of<IPortDetails>().Select(f => f.NetworkOf(port)).OfType<string>().FirstOrDefault() ?? $"{port.Request?.Virtual?.Network}";
+        InstalledFeatures.Of<IPortDetails>().Select(f => f.NetworkOf(port)).OfType<string>().FirstOrDefault() ?? $"{port.Request?.Virtual?.Network}";
 
     private static IEnumerable<StateItem> Addresses(NodeState state) =>
         from pool in state.Pools

@@ -5,7 +5,7 @@ namespace Fabric.History;
 
 /// <summary>The events that explain a part of the state: those of a stream that are about it.</summary>
 /// <param name="Subject">What they must be about; empty if the whole stream is about it.</param>
-internal readonly record struct ToldBy(PersistenceId Stream, string Subject = "")
+public readonly record struct ToldBy(PersistenceId Stream, string Subject = "")
 {
     /// <summary>Whether the stream is about nothing else, so that any of its events is better than none.</summary>
     public bool IsOnlyIts => Stream.Kind is Port.PersistenceKind or Tunnel.PersistenceKind;
@@ -23,5 +23,5 @@ internal readonly record struct ToldBy(PersistenceId Stream, string Subject = ""
         _ => IsAbout(e, Subject),
     };
 
-    private static bool IsAbout(IEvent e, string subject) => HistoryFeatures.Of<IDiffSource>().All(f => f.IsAbout(e, subject) != false);
+    private static bool IsAbout(IEvent e, string subject) => InstalledFeatures.Of<IDiffSource>().All(f => f.IsAbout(e, subject) != false);
 }

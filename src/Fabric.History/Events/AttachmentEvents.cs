@@ -1,6 +1,5 @@
 using Fabric.Actors;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -32,17 +31,17 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
                     found[e.Ordering] = e;
             }
         }
-        foreach (var e in await PoliciesAsync(through, cancellationToken))
+        foreach (var e in await OfFeaturesAsync(through, cancellationToken))
             found[e.Ordering] = e;
         return found.Values.TakeLast(query.Limit);
     }
 
-    /// <summary>What policies came to mean for the pod. The first such event is older than its interface.</summary>
-    private async Task<IEnumerable<EventEnvelope>> PoliciesAsync(long through, CancellationToken cancellationToken)
+    /// <summary>The features' events that an ADD of the pod waits for. The first one is older than its interface.</summary>
+    private async Task<IEnumerable<EventEnvelope>> OfFeaturesAsync(long through, CancellationToken cancellationToken)
     {
         if (query.Pod?.Split('/') is not [_, var name])
             return [];
-        var naming = new EventCriterion.All(new EventCriterion.OfStreams(ObservedPolicies.Prefix), new EventCriterion.Holds(name));
+        var naming = PodEventSearch.Naming(name);
         return (await journal.FindAsync(new EventSearch(naming, Through: through), cancellationToken)).Where(filter.Matches);
     }
 

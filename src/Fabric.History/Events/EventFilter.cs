@@ -1,6 +1,5 @@
 using Fabric.Actors;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -52,8 +51,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
         if (query.Correlation is { } correlation)
             all.Add(new EventCriterion.CausedBy(correlation));
         if (query.Kind is { } kind)
-            all.Add(kind == PoliciesChanged.StreamKind ? new EventCriterion.OfStreams(ObservedPolicies.Prefix)
-                : EventQuery.StreamKinds.Contains(kind) ? new EventCriterion.OfKind(kind) : EventNames.Named(kind));
+            all.Add(OfKind(kind));
         if (query.Node is { } node)
         {
             all.Add(new EventCriterion.Any(
@@ -62,6 +60,11 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
         }
         return new EventCriterion.All([.. all]);
     }
+
+    private static EventCriterion OfKind(string kind) =>
+        InstalledFeatures.Of<FeatureEvents>().FirstOrDefault(f => f.StreamKind == kind && f.OwnCatalog is null) is { } feature
+            ? new EventCriterion.OfStreams(feature.StreamPrefix)
+            : EventQuery.StreamKinds.Contains(kind) ? new EventCriterion.OfKind(kind) : EventNames.Named(kind);
 
     private bool MatchesSubject(EventEnvelope e)
     {
@@ -74,8 +77,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
             PoolEvent.AddressReleased a => _attachments.Contains(a.Attachment),
             BridgeEvent.OfPortTaken o => _attachments.Contains(o.Attachment),
             BridgeEvent.OfPortFreed o => _attachments.Contains(o.Attachment),
-            EgressChanged egress => egress.Pods.Select(p => p.Key).Concat(egress.FreedPods).Any(_pods.Contains),
-            PoliciesChanged change => _pods.Any(pod => ObservedPolicies.IsAbout(change, pod)),
+            IPodEvent named => _pods.Any(named.IsAbout),
             _ => _correlations.Contains(e.Correlation),
         };
     }

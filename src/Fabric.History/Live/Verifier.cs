@@ -52,7 +52,7 @@ public sealed class Verifier(string journal, string database, string runDirector
         var texts = await history.Journal.ReadTextsAsync([.. state.Flows.Programmed], cancellationToken);
         Difference[] all =
         [
-            .. SwitchComparison.Of(state, texts, ovs), .. HistoryFeatures.Of<IPortDetails>().SelectMany(f => f.Compare(state, ovs.Rows)),
+            .. SwitchComparison.Of(state, texts, ovs), .. InstalledFeatures.Of<IPortDetails>().SelectMany(f => f.Compare(state, ovs.Rows)),
             .. KernelComparison.Of(state, kernel),
         ];
         if (!withCauses)

@@ -16,15 +16,8 @@ internal sealed class SnapshotInterval
 {
     private const int CheckpointEvery = 16;
 
-    private static readonly string[] s_ignored =
-    [
-        "address-allocated", "address-released", "ofport-taken", "ofport-freed", "flows-changed", "flows-reprogrammed", "drift-found", "foreign-groups-found",
-        "foreign-ports-found", "history-gap", "clock-stepped",
-    ];
-
-    private static readonly FrozenDictionary<string, string> s_names = NodeEvents.Catalog.Manifests
-        .Select(manifest => KeyValuePair.Create(manifest, manifest[..manifest.IndexOf('/')]))
-        .Where(named => !s_ignored.Contains(named.Value)).ToFrozenDictionary(StringComparer.Ordinal);
+    private static readonly FrozenDictionary<string, string> s_names =
+        NodeEvents.Catalog.Declarations.Where(e => !e.IsDetail).ToFrozenDictionary(e => e.Manifest, e => e.Name, StringComparer.Ordinal);
 
     private readonly List<JournalSecond> _seconds = [];
     private readonly List<Attachment> _attachments = [];

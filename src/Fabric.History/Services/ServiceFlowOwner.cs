@@ -10,11 +10,11 @@ internal sealed class ServiceFlowOwner : IFlowOwner
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [ServiceEvents.Stream(node)];
 
-    public string? Describe(PersistenceId owner) => owner.Kind == ServiceEvents.StreamKind ? "Services" : null;
+    public string? Describe(PersistenceId owner) => owner.Kind == ServiceEvents.Kind ? "Services" : null;
 
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([owner]);
 
     public async Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
-        (await history.StreamsAsync($"{NodeLife.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.StreamKind, node.Key));
+        (await history.StreamsAsync($"{NodeLife.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.Kind, node.Key));
 }

@@ -3,7 +3,6 @@ using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -40,7 +39,8 @@ public sealed class Timelines(NodeHistory history)
             {
                 runs.Add(Run(attachment,
                 [
-                    .. events, .. await BundlesAsync(attachment, events, next, cancellationToken), .. await PoliciesAsync(events, pod, next, cancellationToken),
+                    .. events, .. await BundlesAsync(attachment, events, next, cancellationToken),
+                        .. await OfFeaturesAsync(events, pod, next, cancellationToken),
                 ]));
             }
             events.Clear();
@@ -91,17 +91,16 @@ public sealed class Timelines(NodeHistory history)
         yield return (TimeOf(e), NameOf(e.Event), e.Ordering, e.Event.Describe());
     }
 
-    /// <summary>What policies came to mean for the pod between these events.</summary>
+    /// <summary>The features' events about the pod between these events.</summary>
     /// <param name="next">Where the next attempt begins.</param>
-    private async Task<IEnumerable<RecordedEvent>> PoliciesAsync(
+    private async Task<IEnumerable<RecordedEvent>> OfFeaturesAsync(
         List<RecordedEvent> events, ObjectRef? pod, long next, CancellationToken cancellationToken)
     {
         if (pod is null)
             return [];
-        var during = new EventSearch(new EventCriterion.All(new EventCriterion.OfStreams(ObservedPolicies.Prefix), new EventCriterion.Holds(pod.Name)),
-            events[0].Ordering, Math.Min(next - 1, events[^1].Ordering));
+        var during = new EventSearch(PodEventSearch.Naming(pod.Name), events[0].Ordering, Math.Min(next - 1, events[^1].Ordering));
         return (await history.FindAsync(during, cancellationToken))
-            .Where(e => e.Event is PoliciesChanged change && ObservedPolicies.IsAbout(change, $"{pod.Namespace}/{pod.Name}"));
+            .Where(e => e.Event is IPodEvent change && change.IsAbout($"{pod.Namespace}/{pod.Name}"));
     }
 
     /// <summary>The bundles that changed the attachment's flows between these events, or soon after them.</summary>
@@ -152,8 +151,7 @@ public sealed class Timelines(NodeHistory history)
         PortEvent.HoldingReleased => "given back",
         PortEvent.Detached => "detached",
         FlowEvent.FlowsChanged => "flows confirmed",
-        PoliciesChanged => "policies",
-        _ => "other",
+        _ => PodEventSearch.StageOf(e) ?? "other",
     };
 }
 

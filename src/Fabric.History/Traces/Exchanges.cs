@@ -54,7 +54,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         var marks = new Dictionary<NodeName, uint>();
         var packet = Headers.Of(question, from, source, target);
         if (from.Vtep is { } vtep)
-            packet = Arrival(packet, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
+            packet = Arrival(packet, PeerPath.Tunnel, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
         var state = question.IsEstablished ? CtStates.Est : CtStates.New;
         var journey = await WalkAsync(nodes, from.Node, from.Words, packet, state, marks, ends, cancellationToken);
         var arrived = attachment is null
@@ -81,11 +81,9 @@ public sealed class Exchanges(IPacketTracer tracer)
             if (next != VirtualMac.Value)
                 packet = packet.With(OxmField.EthDst, next.Bits);
         }
-        if (journey.End is JourneyEnd.LeftFor { IsDirect: true })
-            packet = DirectHops.Arrival(packet, last.Node);
-        else if (journey.End is JourneyEnd.LeftFor left)
-            packet = Arrival(packet, VniOf(output.Packet), left.Vtep, last.Node, sender: null);
-        packet = HistoryFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
+        if (journey.End is JourneyEnd.LeftFor left)
+            packet = Arrival(packet, left.Path, VniOf(output.Packet, last.Node), left.Vtep, last.Node, sender: null);
+        packet = InstalledFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
         return await WalkAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
 
@@ -104,7 +102,7 @@ public sealed class Exchanges(IPacketTracer tracer)
             }
             marks[at.Name] = MarkAfter(trace, marks.GetValueOrDefault(at.Name));
             var explained = trace.Verdict is TraceVerdict.Sent { Outputs: [var first, ..] } ? first.Packet : packet;
-            var end = HistoryFeatures.Of<ITraceStep>().Aggregate(EndOf(at, trace), (plain, step) => step.Explain(plain, explained, ends));
+            var end = InstalledFeatures.Of<ITraceStep>().Aggregate(EndOf(at, trace), (plain, step) => step.Explain(plain, explained, ends));
             hops.Add(new Hop(at, from, trace, WordsOf(end)));
             if (end is JourneyEnd.Delivered through && hops.Count < MostHops
                 && ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet is var got
@@ -118,15 +116,18 @@ public sealed class Exchanges(IPacketTracer tracer)
             if (hops.Count == MostHops)
                 return new Journey(hops.ToImmutable(), new JourneyEnd.Unknown(at, "the packet goes in circles between nodes"));
             var sent = ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet;
-            if (left.IsDirect && next.Bridge!.DirectMtuBytes is null)
+            if (!left.Path.IsTunneled && next.Bridge!.DirectMtuBytes is null)
                 return new Journey(hops.ToImmutable(), new JourneyEnd.Unknown(next, $"{at.Name} routes it directly, and this node accepts only tunnels"));
-            packet = left.IsDirect ? DirectHops.Arrival(sent, next) : Arrival(sent, VniOf(sent), OwnVtep(at, left.Vtep), next, at);
-            (from, at) = ($"{PathOf(left)} from {at.Name}", next);
+            packet = Arrival(sent, left.Path, VniOf(sent, at), OwnVtep(at, left.Vtep), next, at);
+            (from, at) = ($"{left.Path.Name} from {at.Name}", next);
         }
     }
 
-    private static Packet Arrival(Packet packet, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) => HistoryFeatures.Of<ITraceStep>().Aggregate(
-        Headers.FromTunnel(packet, node.Bridge!.TunnelOfPort.Value, vni, vtep, OwnVtep(node, vtep)), (plain, step) => step.Arrive(plain, node, sender));
+    private static Packet Arrival(Packet packet, PeerPath path, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) =>
+        InstalledFeatures.Of<ITraceStep>().Aggregate(
+            path.IsTunneled ? Headers.FromTunnel(packet, node.Bridge!.TunnelOfPort.Value, vni, vtep, OwnVtep(node, vtep))
+                : packet.With(OxmField.InPort, node.Bridge!.GatewayOfPort.Value),
+            (plain, step) => step.Arrive(plain, path, node, sender));
 
     /// <summary>The end of a connection's first packet at a tracker that has no place for it; null if there is one, or if no flow asks the tracker.</summary>
     private static (PacketTrace Trace, JourneyEnd End)? Untracked(PastNode node, PacketTrace trace)
@@ -157,7 +158,7 @@ public sealed class Exchanges(IPacketTracer tracer)
         }
         var output = ((TraceVerdict.Sent)trace.Verdict).Outputs[0];
         if (output.Port.Value == node.Bridge?.GatewayOfPort.Value || output.Port == Ovs.OpenFlow.OfPort.Local)
-            return DirectHops.Departure(output.Packet, node) ?? (JourneyEnd)new JourneyEnd.ToHost(node);
+            return new JourneyEnd.ToHost(node);
         if (output.Port.Value == node.Bridge?.TunnelOfPort.Value)
         {
             return Headers.VtepOf(output.Packet) is { } vtep
@@ -173,18 +174,17 @@ public sealed class Exchanges(IPacketTracer tracer)
     {
         JourneyEnd.Delivered delivered => delivered.Words,
         JourneyEnd.ToHost => "the host",
-        JourneyEnd.LeftFor left => $"{PathOf(left)} to {left.Peer?.Value ?? $"{left.Vtep}"}",
+        JourneyEnd.LeftFor left => $"{left.Path.Name} to {left.Peer?.Value ?? $"{left.Vtep}"}",
         _ => null,
     };
-
-    private static string PathOf(JourneyEnd.LeftFor left) => left.IsDirect ? "the direct route" : left.IsEncrypted ? "the encrypted tunnel" : "the tunnel";
 
     private static NodeName? PeerAt(PastNode node, IpAddress vtep) =>
         node.State.Tunnels.Values.Concat(node.State.NetworkTunnels.Values).FirstOrDefault(t => t.Vteps.Contains(vtep))?.Peer;
 
     private static IpAddress OwnVtep(PastNode node, IpAddress other) => node.Bridge!.Vteps.First(v => v.IsV6 == other.IsV6);
 
-    private static Vni VniOf(Packet packet) => new((uint)packet[OxmField.TunId]);
+    /// <summary>A packet on a direct path has no key, and is in the default network.</summary>
+    private static Vni VniOf(Packet packet, PastNode node) => packet[OxmField.TunId] is var key && key != 0 ? new Vni((uint)key) : node.Bridge!.Vni;
 
     /// <summary>The connection's mark after the flows that the packet met.</summary>
     private static uint MarkAfter(PacketTrace trace, uint mark) => trace.Steps

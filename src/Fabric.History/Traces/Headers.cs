@@ -7,7 +7,7 @@ using Fabric.Policy;
 namespace Fabric.History;
 
 /// <summary>Packets as hosts make them.</summary>
-internal static class Headers
+public static class Headers
 {
     private const ushort EphemeralPort = 49152;
     private const byte Icmpv6 = 58;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.Tracing;
 using Fabric.Policy;
@@ -34,11 +35,7 @@ public abstract record JourneyEnd
         /// <inheritdoc cref="ToHost.Onward"/>
         public string? Onward { get; init; }
 
-        /// <summary>Whether the host routes it there without encapsulation.</summary>
-        public bool IsDirect { get; init; }
-
-        /// <summary>Whether WireGuard carries the tunnel.</summary>
-        public bool IsEncrypted { get; init; }
+        public PeerPath Path { get; init; } = PeerPath.Tunnel;
 
         public override string ToString() => Peer is { } peer
             ? Onward is not null ? $"sent by {Node.Name} to {peer} ({Vtep}), where it {Onward}" : $"sent by {Node.Name} to {peer} ({Vtep}); give that node's --journal too to follow it there"
@@ -62,7 +59,7 @@ public abstract record JourneyEnd
     }
 
     /// <summary>It passed a node's flows, and the node's host drops it.</summary>
-    public sealed record Refused(PastNode Node, string Reason) : JourneyEnd
+    public sealed record Refused(PastNode Node, string Reason, string Remedy) : JourneyEnd
     {
         public override string ToString() => $"dropped on {Node.Name}: {Reason}";
     }

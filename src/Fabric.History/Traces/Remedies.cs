@@ -18,7 +18,7 @@ internal static class Remedies
         { After.Fault: JourneyEnd.Dropped { Ruling.Remedy: { } remedy } } => remedy,
         { After: { Service.Frontend: { } service, Missing: not null } } => "make one of its pods ready, or see what its EndpointSlices say: "
             + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml",
-        { After.Fault: JourneyEnd.Refused } => "switch encryption on at both nodes: fabric mesh shows which has no key",
+        { After.Fault: JourneyEnd.Refused refused } => refused.Remedy,
         { After.Floating: not null } => "fabric addresses shows which nodes may announce it, and why others can't",
         { After.Missing: { } missing } => $"attach it: {missing}",
         _ => cause.Links.Select(link => OfEntity(link.Entity)).FirstOrDefault(remedy => remedy is not null),

@@ -13,3 +13,6 @@ public sealed record AdminError(string Error, string? Parameter, string? Value, 
 /// <param name="Node">The node that answers.</param>
 /// <param name="Done">What was done, for people; also set when there was nothing left to do.</param>
 public sealed record OperationAnswer(DateTimeOffset At, NodeName Node, string Done);
+
+/// <summary>Stands in the place of an answer that did not come.</summary>
+public sealed record SilentNode(NodeName Node, string Error);

@@ -30,6 +30,7 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(EventEntry))]
 [JsonSerializable(typeof(OperationAnswer))]
 [JsonSerializable(typeof(AdminError))]
+[JsonSerializable(typeof(SilentNode))]
 [JsonSerializable(typeof(string))]
 public sealed partial class AdminJson : JsonSerializerContext;
 

@@ -67,9 +67,6 @@ public static class AdminPaths
     /// <summary>Takes nothing: no node can go back to the last release afterwards.</summary>
     public const string FinalizeUpgrade = "/v1/upgrade/finalize";
 
-    /// <summary>Takes <c>node</c> or <c>all</c>.</summary>
-    public const string RotateKeys = "/v1/encryption/rotate";
-
     /// <summary>Takes <c>cidr</c> and <c>nodePrefixLength</c>.</summary>
     public const string AddCidr = "/v1/cidrs/add";
 

@@ -13,7 +13,11 @@ public sealed record EventQuery
     public const int MaxLimit = 100_000;
 
     /// <summary>Stream kinds of a node's journal; <see cref="Kind"/> may also be an event's name without version.</summary>
-    public static ImmutableArray<string> StreamKinds { get; } = ["bridge", "flow", "node", "node-networks", "observed", "policies", "pool", "port", ServiceEvents.StreamKind, "tunnel"];
+    public static ImmutableArray<string> StreamKinds { get; } =
+    [
+        .. InstalledFeatures.Of<FeatureEvents>().Select(feature => feature.StreamKind).OfType<string>()
+            .Concat(["bridge", "flow", "node", "node-networks", "observed", "pool", "port", "tunnel"]).Order(StringComparer.Ordinal),
+    ];
 
     public static ImmutableArray<string> Parameters { get; } =
         ["pod", "container", "node", "entity", "correlation", "kind", "since", "until", "limit", "follow", "payload"];
@@ -34,9 +38,9 @@ public sealed record EventQuery
     /// <summary>One of <see cref="StreamKinds"/>, or an event's name such as <c>attachment-ready</c>.</summary>
     public string? Kind { get; init; }
 
-    /// <summary>Whether it is for the events of the node's journal of Services, which has its own orderings.</summary>
-    public bool IsOfServices => Entity?.Kind == ServiceEvents.StreamKind || Kind == ServiceEvents.StreamKind
-        || Kind is { } kind && ServiceEvents.Names.Contains(kind);
+    /// <summary>Whether it is for the events in a feature's own journal, which has its own orderings.</summary>
+    public bool IsForJournalOf(FeatureEvents feature) => feature.OwnCatalog is { } catalog
+        && (Entity?.Kind == feature.StreamKind || Kind == feature.StreamKind || Kind is { } kind && catalog.Names.Contains(kind));
 
     public EventBound? Since { get; init; }
 

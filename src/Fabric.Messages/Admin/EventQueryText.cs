@@ -85,7 +85,11 @@ public static class EventQueryText
                 allowed = ["a correlation id"];
                 return value.Length > 0 ? query with { Correlation = new CorrelationId(value) } : null;
             case "kind":
-                allowed = [.. EventQuery.StreamKinds, .. NodeEvents.Catalog.Manifests.Select(m => m[..m.IndexOf('/')]).Distinct(), .. ServiceEvents.Names];
+                allowed =
+                [
+                    .. EventQuery.StreamKinds, .. NodeEvents.Catalog.Names,
+                    .. InstalledFeatures.Of<FeatureEvents>().SelectMany(feature => feature.OwnCatalog?.Names ?? []),
+                ];
                 return allowed.Contains(value) ? query with { Kind = value } : null;
             case "since":
                 allowed = BoundForms;

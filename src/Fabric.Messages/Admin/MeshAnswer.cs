@@ -6,7 +6,6 @@ namespace Fabric.Messages;
 /// <param name="Vteps">This node's own.</param>
 /// <param name="PodCidrs">This node's own.</param>
 /// <param name="Overlay">Null until the bridge is configured.</param>
-/// <param name="Encryption">Null if the node has none.</param>
 public sealed record MeshAnswer(
     DateTimeOffset At,
     NodeName Node,
@@ -15,8 +14,7 @@ public sealed record MeshAnswer(
     ImmutableArray<IpAddress> Vteps,
     ImmutableArray<Cidr> PodCidrs,
     ImmutableArray<PeerEntry> Peers,
-    AsOfAnswer? AsOf = null,
-    NodeEncryption? Encryption = null) : IMomentAnswer;
+    AsOfAnswer? AsOf = null) : ExtensibleAnswer, IMomentAnswer;
 
 /// <summary>The way to one peer.</summary>
 /// <param name="State">The peer's membership state; "open" when membership is not known.</param>
@@ -24,7 +22,6 @@ public sealed record MeshAnswer(
 /// What BFD says of the path: <c>up</c>, <c>down</c>, <c>init</c>, <c>admin_down</c> or <c>starting</c>; null where it is off.
 /// </param>
 /// <param name="Since">When the way to the peer last changed; null when the journal does not reach back that far.</param>
-/// <param name="Paths">Those of its pod CIDRs that have been probed; null in the routing mode tunnel.</param>
 public sealed record PeerEntry(
     NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs, string State, DateTimeOffset? Since,
-    string? Bfd = null, ImmutableArray<PeerRoute>? Paths = null, PeerEncryption? Encryption = null);
+    string? Bfd = null) : ExtensibleAnswer;

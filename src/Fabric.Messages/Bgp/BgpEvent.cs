@@ -14,8 +14,6 @@ public abstract record BgpEvent : FeatureEvent
 /// <summary>A session is new, has another state or other learned routes, or is gone.</summary>
 public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : BgpEvent
 {
-    public const string Manifest = "bgp-session-changed/1";
-
     public override string Summarize() => $"the BGP session with {Session} is " + (IsRemoved ? "removed"
         : $"{Session.State}{(Session.Reason is { } reason ? $": {reason}" : "")}{(Session.LearnedCount > 0 ? $", routes learned: {Session.LearnedCount}" : "")}");
 }
@@ -25,8 +23,6 @@ public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : Bgp
 public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, ImmutableArray<BgpRoute> Advertised, ImmutableArray<BgpWithdrawal> Withdrawn)
     : BgpEvent
 {
-    public const string Manifest = "bgp-routes-changed/1";
-
     public override string Summarize() => string.Join("; ", (string[])
     [
         .. Advertised.IsEmpty ? [] : (string[])[$"BGP advertises {Some(Advertised, ", ")}"],

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -12,10 +13,19 @@ public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderla
 /// <param name="OverlayPort">0 for GRE.</param>
 /// <param name="AgentPort">The TCP port for other agents; 0 if there is none.</param>
 /// <param name="OtherPorts">The TCP ports of metrics and health checks.</param>
-/// <param name="WireGuardPorts">The UDP ports of encryption; null without it.</param>
 public sealed record NodeUnderlay(
-    ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts,
-    ImmutableArray<int>? WireGuardPorts = null);
+    ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts)
+    : ExtensibleAnswer;
+
+/// <summary>UDP ports that a feature needs between all nodes.</summary>
+/// <param name="checkName">Of their result in <c>fabric check</c>.</param>
+/// <param name="propertyName">Of their list in <see cref="NodeUnderlay"/>, which is null while the feature is off.</param>
+public abstract class UdpPortSet(string checkName, string propertyName) : IContribution
+{
+    public string CheckName => checkName;
+
+    public AnswerProperty<int[]> Ports => new(propertyName, CheckJson.Default.Int32Array);
+}
 
 /// <summary>What <c>fabric-node dry-run</c> prints: how this version would change a node's bridge.</summary>
 /// <param name="From">The version of the agent that wrote the journal last.</param>
@@ -28,5 +38,7 @@ public sealed record VerdictChange(string Connection, string Before, string Afte
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NodeReport))]
+[JsonSerializable(typeof(int[]))]
+[JsonSerializable(typeof(JsonElement))]
 [JsonSerializable(typeof(DryRunReport))]
 public sealed partial class CheckJson : JsonSerializerContext;

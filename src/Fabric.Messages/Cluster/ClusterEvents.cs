@@ -6,7 +6,16 @@ namespace Fabric.Messages;
 /// </summary>
 public static class ClusterEvents
 {
-    public static EventCatalog Catalog { get; } = new EventCatalog.Builder()
+    public static EventCatalog Catalog { get; } = WithFeatures(OfCore());
+
+    private static EventCatalog WithFeatures(EventCatalog.Builder events)
+    {
+        foreach (var feature in InstalledFeatures.Of<FeatureEvents>())
+            feature.AddClusterEvents(events);
+        return events.Build();
+    }
+
+    private static EventCatalog.Builder OfCore() => new EventCatalog.Builder()
         .Add("member-joining/1", ClusterEventJson.Default.MemberJoining)
         .Add("member-restarted/1", ClusterEventJson.Default.MemberRestarted)
         .Add("member-up/1", ClusterEventJson.Default.MemberUp)
@@ -47,10 +56,5 @@ public static class ClusterEvents
         .Add("addresses-left/1", ClusterEventJson.Default.AddressesLeft, level: 2)
         .Add("egress-set/1", ClusterEventJson.Default.EgressSet, level: 2)
         .Add("egress-removed/1", ClusterEventJson.Default.EgressRemoved, level: 2)
-        .Add("egress-numbers-rested/1", ClusterEventJson.Default.EgressNumbersRested, level: 2)
-        .Add("keys-published/1", EncryptionJson.Default.KeysPublished, level: 3)
-        .Add("keys-withdrawn/1", EncryptionJson.Default.KeysWithdrawn, level: 3)
-        .Add("key-rotation-requested/1", EncryptionJson.Default.KeyRotationRequested, level: 3)
-        .Add("encryption-mtu-changed/1", EncryptionJson.Default.EncryptionMtuChanged, level: 3)
-        .Build();
+        .Add("egress-numbers-rested/1", ClusterEventJson.Default.EgressNumbersRested, level: 2);
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -16,10 +15,8 @@ public sealed record EgressChanged(
     ImmutableArray<EgressWay> Ways,
     ImmutableArray<EgressNumber> RemovedWays,
     ImmutableArray<PodEgress> Pods,
-    ImmutableArray<string> FreedPods) : IObservedEvent, IInterningEvent
+    ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
-    public const string Manifest = "egress-changed/1";
-
     /// <summary>
     /// All addresses of Services that the cluster has given, in order. They are not outside, and the pods' own node leads there. Null if they have not changed.
     /// </summary>
@@ -28,13 +25,6 @@ public sealed record EgressChanged(
 
     /// <summary>The kind of these events' sources.</summary>
     public const string StreamKind = "node-egress";
-
-    /// <summary>As <see cref="Stream"/> names it.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public PersistenceId Source { get; init; }
-
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public long SequenceNr { get; init; }
 
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
@@ -46,27 +36,15 @@ public sealed record EgressChanged(
     public ImmutableArray<(long Id, string Text)> Texts =>
         [.. Ways.Select(w => w.Owner).Append(Source).Select(CauseSet.Of).Select(cause => (cause.Id, cause.Text))];
 
-    [JsonIgnore]
-    public string Description
+    public override string Summarize()
     {
-        get
-        {
-            var what = Ways.Select(w => w.ToString()).ToList();
-            if (Pods.Length + FreedPods.Length is > 0 and var pods)
-                what.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
-            return what.Count == 0 ? Because : $"{Because}: {string.Join("; ", what)}";
-        }
+        var what = Ways.Select(w => w.ToString()).ToList();
+        if (Pods.Length + FreedPods.Length is > 0 and var pods)
+            what.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
+        return what.Count == 0 ? Because : $"{Because}: {string.Join("; ", what)}";
     }
 
-    public string Describe() => $"{Source} #{SequenceNr}: {Description}";
-
-    /// <summary>The change alone, without its place.</summary>
-    public JsonElement ToPayload() =>
-        JsonSerializer.SerializeToElement(this with { Source = default, SequenceNr = 0 }, EgressJson.Default.EgressChanged);
-
-    /// <exception cref="JsonException">It is no such payload.</exception>
-    public static EgressChanged FromPayload(JsonElement payload) =>
-        payload.Deserialize(EgressJson.Default.EgressChanged) ?? throw new JsonException($"{Manifest} is null");
+    public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || FreedPods.Contains(pod);
 }
 
 /// <summary>Where the pods of an egress object leave the cluster.</summary>

@@ -21,11 +21,16 @@ public sealed class EventCatalog
     private EventCatalog(ReadForm[] reads, WrittenForm[] writes, int level)
     {
         (_reads, _writes, Level) = (reads, writes, level);
-        _byManifest = reads.ToFrozenDictionary(f => f.Manifest, StringComparer.Ordinal);
+        _byManifest = reads.ToFrozenDictionary(f => f.Declaration.Manifest, StringComparer.Ordinal);
         _byType = writes.GroupBy(f => f.Type).ToFrozenDictionary(g => g.Key, g => g.OrderByDescending(f => f.Level).ToArray());
         if (_byType.Values.FirstOrDefault(g => g.DistinctBy(f => f.Level).Count() < g.Length) is { } twice)
             throw new ArgumentException($"{twice[0].Type.Name} has two manifests of the same level", nameof(writes));
     }
+
+    public IEnumerable<EventDeclaration> Declarations => _reads.Select(form => form.Declaration);
+
+    /// <summary>The events' names, which are their manifests without the version.</summary>
+    public IEnumerable<string> Names => Manifests.Select(EventDeclaration.NameOf).Distinct();
 
     public IEnumerable<string> Manifests => _byManifest.Keys.Order(StringComparer.Ordinal);
 
@@ -35,11 +40,11 @@ public sealed class EventCatalog
     /// <summary>A catalog that reads all that this one reads, and writes <typeparamref name="T"/> under the new manifest once its level is allowed.</summary>
     public EventCatalog With<T>(string manifest, JsonTypeInfo<T> json, int level)
         where T : class, IEvent => new(
-        [.. _reads, ReadForm.Of(manifest, json, level, e => e)], [.. _writes, WrittenForm.Of<T, T>(manifest, json, level, (e, _) => e)],
+        [.. _reads, ReadForm.Of(new EventDeclaration(manifest, json, level))], [.. _writes, new WrittenForm(typeof(T), manifest, json, level, (e, _) => e)],
         Math.Max(Level, level));
 
     /// <summary>The catalog of the release that had this level.</summary>
-    public EventCatalog UpTo(int level) => new([.. _reads.Where(f => f.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
+    public EventCatalog UpTo(int level) => new([.. _reads.Where(f => f.Declaration.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
 
     /// <summary>The manifest under which an event is written.</summary>
     /// <param name="level">The highest level that may be written. There is no limit by default.</param>
@@ -63,9 +68,12 @@ public sealed class EventCatalog
         e = null;
         if (!_byManifest.TryGetValue(manifest, out var form))
             return false;
-        e = form.Read(JsonSerializer.Deserialize(payload, form.Json) ?? throw new JsonException($"the payload of {manifest} is null"));
+        e = form.Read(JsonSerializer.Deserialize(payload, form.Declaration.Json) ?? throw new JsonException($"the payload of {manifest} is null"));
         return true;
     }
+
+    /// <returns>Null for a manifest that this version does not know.</returns>
+    public EventDeclaration? Find(string manifest) => _byManifest.GetValueOrDefault(manifest)?.Declaration;
 
     private WrittenForm FormOf(IEvent e, int level) => Array.Find(FormsOf(e), form => form.Level <= level)
         ?? throw new ArgumentException($"{e.GetType().Name} can't be written for readers of level {level}", nameof(e));
@@ -74,60 +82,65 @@ public sealed class EventCatalog
         ? forms
         : throw new ArgumentException($"{e.GetType().Name} has no manifest: register it in its catalog", nameof(e));
 
-    private sealed record ReadForm(string Manifest, JsonTypeInfo Json, int Level, Func<object, IEvent> Read)
+    private sealed record ReadForm(EventDeclaration Declaration, Func<object, IEvent> Read)
     {
-        public static ReadForm Of<T>(string manifest, JsonTypeInfo<T> json, int level, Func<T, IEvent> read)
-            where T : class => new(manifest, json, level, stored => read((T)stored));
+        public static ReadForm Of(EventDeclaration declaration) => new(declaration, stored => (IEvent)stored);
     }
 
-    private sealed record WrittenForm(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, Hlc, object> Write)
-    {
-        public static WrittenForm Of<T, TForm>(string manifest, JsonTypeInfo<TForm> json, int level, Func<T, Hlc, TForm> write)
-            where T : class, IEvent
-            where TForm : class => new(typeof(T), manifest, json, level, (e, at) => write((T)e, at));
-    }
+    private sealed record WrittenForm(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, Hlc, object> Write);
 
-    /// <summary>Collects manifests; <see cref="Build"/> makes the catalog.</summary>
+    /// <summary>Collects declarations; <see cref="Build"/> makes the catalog.</summary>
     public sealed class Builder
     {
         private readonly List<ReadForm> _reads = [];
         private readonly List<WrittenForm> _writes = [];
 
-        /// <summary>An event whose properties are its stored form.</summary>
+        /// <summary>Declares an event whose properties are its stored form.</summary>
         /// <param name="level">The level of the release that brought it.</param>
-        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First)
+        /// <param name="earlier">The form in which it is written until that level is allowed.</param>
+        /// <param name="isDetail">See <see cref="EventDeclaration.IsDetail"/>.</param>
+        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, EarlierForm? earlier = null, bool isDetail = false)
             where T : class, IEvent
         {
-            _reads.Add(ReadForm.Of(manifest, json, level, e => e));
-            _writes.Add(WrittenForm.Of<T, T>(manifest, json, level, (e, _) => e));
+            _reads.Add(ReadForm.Of(new EventDeclaration(manifest, json, level) { Earlier = earlier, IsDetail = isDetail }));
+            _writes.Add(new WrittenForm(typeof(T), manifest, json, level, (e, _) => e));
+            if (earlier is not null)
+                _writes.Add(new WrittenForm(typeof(T), earlier.Manifest, earlier.Json, FormatLevel.First, earlier.Write));
             return this;
         }
 
-        /// <summary>A form of the first level that is no event itself: it is translated when it is read.</summary>
-        /// <param name="writes">Says of which events this is the form while none of their own is allowed.</param>
-        public Builder AddForm<TForm>(string manifest, JsonTypeInfo<TForm> json, Func<TForm, IEvent> read, Action<Form<TForm>>? writes = null)
+        /// <summary>Declares an event of the first level whose stored form is another type.</summary>
+        /// <param name="read">It may give any event that has this form as its earlier one.</param>
+        public Builder Add<T, TForm>(string manifest, JsonTypeInfo<TForm> json, Func<TForm, IEvent> read, Func<T, TForm> write)
+            where T : class, IEvent
             where TForm : class
         {
-            _reads.Add(ReadForm.Of(manifest, json, FormatLevel.First, read));
-            writes?.Invoke(new Form<TForm>(this, manifest, json));
+            _reads.Add(new ReadForm(new EventDeclaration(manifest, json, FormatLevel.First), stored => read((TForm)stored)));
+            _writes.Add(new WrittenForm(typeof(T), manifest, json, FormatLevel.First, (e, _) => write((T)e)));
             return this;
         }
 
-        public EventCatalog Build() => new([.. _reads], [.. _writes], _writes.Select(f => f.Level).DefaultIfEmpty(FormatLevel.First).Max());
+        public EventCatalog Build() =>
+            new([.. _reads.Select(WithEarlierForms)], [.. _writes], _writes.Select(f => f.Level).DefaultIfEmpty(FormatLevel.First).Max());
 
-        /// <summary>A form of the first level, in which events of later levels are written until those are allowed.</summary>
-        public sealed class Form<TForm>(Builder builder, string manifest, JsonTypeInfo<TForm> json)
-            where TForm : class
+        private ReadForm WithEarlierForms(ReadForm form)
         {
-            public Form<TForm> Of<T>(Func<T, TForm> write)
-                where T : class, IEvent => Of<T>((e, _) => write(e));
+            Func<object, IEvent?>[] readers =
+            [
+                .. from other in _reads
+                   where other.Declaration.Earlier is { TryRead: not null } earlier && earlier.Manifest == form.Declaration.Manifest
+                   select other.Declaration.Earlier!.TryRead!,
+            ];
+            return readers.Length == 0 ? form : form with { Read = Read };
 
-            /// <param name="write">Also gets the reading that the event has in its journal.</param>
-            public Form<TForm> Of<T>(Func<T, Hlc, TForm> write)
-                where T : class, IEvent
+            IEvent Read(object stored)
             {
-                builder._writes.Add(WrittenForm.Of(manifest, json, FormatLevel.First, write));
-                return this;
+                foreach (var reader in readers)
+                {
+                    if (reader(stored) is { } e)
+                        return e;
+                }
+                return form.Read(stored);
             }
         }
     }

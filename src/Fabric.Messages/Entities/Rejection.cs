@@ -61,7 +61,7 @@ public enum RejectionCode
     VnisExhausted,
     ZonesExhausted,
 
-    // Encryption.
+    // Keys of nodes.
     KeyInUse,
 }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -10,6 +11,8 @@ namespace Fabric.Messages;
 internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
     string InterfaceUuid)
 {
+    public const string Manifest = "attachment-ready/1";
+
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? LinkMadeAt { get; init; }
 
@@ -59,17 +62,21 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
         LinkMadeAt = e.LinkMadeAt, ForwardingAt = e.ForwardingAt, RoutesLeftOut = e.RoutesLeftOut, UserOfPort = e.UserOfPort,
     };
 
-    public static AttachmentReadyForm Of(PortEvent.LinkRepaired e) => Before(e) with { LinkRepairs = e.Findings };
+    /// <summary>This form as the earlier one of a change.</summary>
+    /// <param name="property">The JSON property that tells the change.</param>
+    public static EarlierForm With(string property) =>
+        new(Manifest, FormJson.Default.AttachmentReadyForm, $"\"{property}\":", (e, _) => OfChange((PortEvent.AttachmentChanged)e));
 
-    public static AttachmentReadyForm Of(PortEvent.MacChanged e) => Before(e) with { NewMac = e.Mac };
-
-    public static AttachmentReadyForm Of(PortEvent.AddressesLeased e) => Before(e) with { Lease = e.Lease };
-
-    public static AttachmentReadyForm Of(PortEvent.PlaceChanged e) => Before(e) with { UserBridge = e.Place };
-
-    public static AttachmentReadyForm Of(PortEvent.ChainsChanged e) => Before(e) with { Chains = e.Use };
-
-    public static AttachmentReadyForm Of(PortEvent.MtuChanged e) => Before(e) with { NewMtuBytes = e.MtuBytes };
+    private static AttachmentReadyForm OfChange(PortEvent.AttachmentChanged change) => change switch
+    {
+        PortEvent.LinkRepaired e => Before(e) with { LinkRepairs = e.Findings },
+        PortEvent.MacChanged e => Before(e) with { NewMac = e.Mac },
+        PortEvent.AddressesLeased e => Before(e) with { Lease = e.Lease },
+        PortEvent.PlaceChanged e => Before(e) with { UserBridge = e.Place },
+        PortEvent.ChainsChanged e => Before(e) with { Chains = e.Use },
+        PortEvent.MtuChanged e => Before(e) with { NewMtuBytes = e.MtuBytes },
+        _ => throw new UnreachableException(change.ToString()),
+    };
 
     private static AttachmentReadyForm Before(PortEvent.AttachmentChanged e) =>
         Of(e.Ready ?? new PortEvent.AttachmentReady(0, 0, default, 0, default, UserBridgePort.NoOfPort, "")) with { LinkMadeAt = null, ForwardingAt = null };

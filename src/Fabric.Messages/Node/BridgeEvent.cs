@@ -37,9 +37,10 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public int? DirectMtuBytes { get; init; }
 
-        /// <summary>By how much <see cref="MtuBytes"/> is lowered to leave room for WireGuard.</summary>
+        /// <summary>By how much <see cref="MtuBytes"/> is lowered to leave room for an outer encapsulation.</summary>
+        [JsonPropertyName("encryptionOverheadBytes")]
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public int EncryptionOverheadBytes { get; init; }
+        public int ReservedBytes { get; init; }
 
         /// <summary>The MTU of the gateway, and of pods on the default network.</summary>
         [JsonIgnore]
@@ -61,7 +62,7 @@ public abstract record BridgeEvent : IEvent
                 == (other.Bridge, other.DatapathType, other.PipelineVersion, other.Gateway, other.GatewayMac, other.GatewayOfPort, other.TunnelPort)
             && (TunnelOfPort, Overlay, OverlayPort, Vni, MtuBytes, ConntrackZone, SetsTunnelSource)
                 == (other.TunnelOfPort, other.Overlay, other.OverlayPort, other.Vni, other.MtuBytes, other.ConntrackZone, other.SetsTunnelSource)
-            && (HasTunnelChecksums, DirectMtuBytes, EncryptionOverheadBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes, other.EncryptionOverheadBytes)
+            && (HasTunnelChecksums, DirectMtuBytes, ReservedBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes, other.ReservedBytes)
             && ClusterCidrs.SequenceEqual(other.ClusterCidrs) && PodCidrs.SequenceEqual(other.PodCidrs) && Vteps.SequenceEqual(other.Vteps)
             && (ServiceCidrs ?? []).SequenceEqual(other.ServiceCidrs ?? []) && (NodeAddresses ?? []).SequenceEqual(other.NodeAddresses ?? []);
 

@@ -5,64 +5,38 @@ using System.Text.Json.Serialization.Metadata;
 namespace Fabric.Messages;
 
 /// <summary>
-/// The form of <c>cluster-event-observed/1</c>. In the first releases it also holds what the node has seen by itself, as if it were a copy of a cluster
-/// event.
+/// The earlier form of what a node observes by itself. The first releases store it as <c>cluster-event-observed/1</c>, as if it were a copy of a
+/// cluster event.
 /// </summary>
-internal static class ObservedForm
+public static class ObservedForm
 {
-    private const string Joined = "agent-joined/1", Unreachable = "agent-unreachable/1", Reachable = "agent-reachable/1", Gone = "agent-gone/1";
+    internal const string Manifest = "cluster-event-observed/1";
 
-    private static readonly Dictionary<string, JsonTypeInfo> s_features = new(StringComparer.Ordinal)
-    {
-        [RoutingChanged.Manifest] = RoutingJson.Default.RoutingChanged,
-        [BgpSessionChanged.Manifest] = BgpJson.Default.BgpSessionChanged,
-        [BgpRoutesChanged.Manifest] = BgpJson.Default.BgpRoutesChanged,
-        [EncryptionChanged.Manifest] = EncryptionJson.Default.EncryptionChanged,
-        [EncryptionInterrupted.Manifest] = EncryptionJson.Default.EncryptionInterrupted,
-    };
+    /// <summary>Declares a feature's event together with this form.</summary>
+    public static EventCatalog.Builder AddObserved<T>(this EventCatalog.Builder events, string manifest, JsonTypeInfo<T> json, int level)
+        where T : FeatureEvent => events.Add(manifest, json, level, Of<T>(manifest,
+            e => JsonSerializer.SerializeToElement(e with { Source = default, SequenceNr = 0 }, json),
+            copy => Payload(copy, json) with { Source = copy.Source, SequenceNr = copy.SequenceNr }));
 
-    public static IObservedEvent Read(ClusterEventObserved copy)
+    internal static EventCatalog.Builder AddAgentEvent<T>(this EventCatalog.Builder events, string manifest, JsonTypeInfo<T> json,
+        Func<ClusterEventObserved, AgentForm, T> read, Func<T, ImmutableArray<string>>? unreachableFrom = null)
+        where T : AgentEvent => events.Add(manifest, json, level: 2, Of<T>(manifest,
+            e => JsonSerializer.SerializeToElement(new AgentForm(e.Node, unreachableFrom?.Invoke(e) ?? []), FormJson.Default.AgentForm),
+            copy => read(copy, Payload(copy, FormJson.Default.AgentForm))));
+
+    private static EarlierForm Of<T>(string manifest, Func<T, JsonElement> write, Func<ClusterEventObserved, T> read)
+        where T : class, IObservedEvent
     {
-        var (source, number) = (copy.Source, copy.SequenceNr);
-        return copy.Manifest switch
+        return new EarlierForm(Manifest, NodeEventJson.Default.ClusterEventObserved, $"\"manifest\":\"{manifest}\"", (e, at) => Write((T)e, at))
         {
-            PoliciesChanged.Manifest => PoliciesChanged.FromPayload(copy.Payload) with { Source = source, SequenceNr = number },
-            EgressChanged.Manifest => EgressChanged.FromPayload(copy.Payload) with { Source = source, SequenceNr = number },
-            Joined => new AgentEvent.AgentJoined(source, number, Agent().Node),
-            Unreachable => new AgentEvent.AgentUnreachable(source, number, Agent().Node, Agent().UnreachableFrom),
-            Reachable => new AgentEvent.AgentReachable(source, number, Agent().Node),
-            Gone => new AgentEvent.AgentGone(source, number, Agent().Node, Agent().UnreachableFrom),
-            _ when s_features.TryGetValue(copy.Manifest, out var json) =>
-                (copy.Payload.Deserialize(json) as FeatureEvent ?? throw new JsonException($"{copy.Manifest} is null")) with { Source = source, SequenceNr = number },
-            _ => copy,
+            TryRead = stored => stored is ClusterEventObserved copy && copy.Manifest == manifest ? read(copy) : null,
         };
 
-        AgentForm Agent() => copy.Payload.Deserialize(FormJson.Default.AgentForm) ?? throw new JsonException($"{copy.Manifest} is null");
+        ClusterEventObserved Write(T e, Hlc at) => new(e.Source, e.SequenceNr, manifest, at, write(e), e.Description);
     }
 
-    public static ClusterEventObserved Of(PoliciesChanged e, Hlc at) =>
-        new(e.Source, e.SequenceNr, PoliciesChanged.Manifest, at, e.ToPayload(), e.Description);
-
-    public static ClusterEventObserved Of(EgressChanged e, Hlc at) =>
-        new(e.Source, e.SequenceNr, EgressChanged.Manifest, at, e.ToPayload(), e.Description);
-
-    public static ClusterEventObserved Of(FeatureEvent e, Hlc at)
-    {
-        var (manifest, json) = s_features.First(feature => feature.Value.Type == e.GetType());
-        return new(e.Source, e.SequenceNr, manifest, at, JsonSerializer.SerializeToElement(e with { Source = default, SequenceNr = 0 }, json), e.Summarize());
-    }
-
-    public static ClusterEventObserved Of(AgentEvent.AgentJoined e, Hlc at) => Of(e, Joined, [], at);
-
-    public static ClusterEventObserved Of(AgentEvent.AgentUnreachable e, Hlc at) => Of(e, Unreachable, e.UnreachableFrom, at);
-
-    public static ClusterEventObserved Of(AgentEvent.AgentReachable e, Hlc at) => Of(e, Reachable, [], at);
-
-    public static ClusterEventObserved Of(AgentEvent.AgentGone e, Hlc at) => Of(e, Gone, e.UnreachableFrom, at);
-
-    private static ClusterEventObserved Of(AgentEvent e, string manifest, ImmutableArray<string> unreachableFrom, Hlc at) => new(
-        e.Source, e.SequenceNr, manifest, at, JsonSerializer.SerializeToElement(new AgentForm(e.Node, unreachableFrom), FormJson.Default.AgentForm),
-        e.Description);
+    private static T Payload<T>(ClusterEventObserved copy, JsonTypeInfo<T> json) =>
+        copy.Payload.Deserialize(json) ?? throw new JsonException($"{copy.Manifest} is null");
 }
 
 internal sealed record AgentForm(NodeName Node, ImmutableArray<string> UnreachableFrom);

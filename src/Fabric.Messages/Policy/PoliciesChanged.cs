@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
@@ -17,10 +16,8 @@ public sealed record PoliciesChanged(
     ImmutableArray<PeerSetChanged> Sets,
     ImmutableArray<string> RemovedSets,
     ImmutableArray<PodPolicies> Pods,
-    ImmutableArray<string> FreedPods) : IObservedEvent, IInterningEvent
+    ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
-    public const string Manifest = "policies-changed/1";
-
     /// <summary>
     /// True once all of the cluster's policies have been read, so that no policy selects a pod that is in no event; false when the agent stops following
     /// them; null if that has not changed.
@@ -31,13 +28,6 @@ public sealed record PoliciesChanged(
     /// <summary>Whether the cluster has any policy, whomever it selects; null if that has not changed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? AnyExist { get; init; }
-
-    /// <summary>The node's policies, as <see cref="Stream"/> names them.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public PersistenceId Source { get; init; }
-
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public long SequenceNr { get; init; }
 
     /// <summary>The kind of these events' sources.</summary>
     public const string StreamKind = "policies";
@@ -52,34 +42,24 @@ public sealed record PoliciesChanged(
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts => CauseSet.Of(Source) is var cause ? [(cause.Id, cause.Text)] : [];
 
-    [JsonIgnore]
-    public string Description
+    public override string Summarize()
     {
-        get
-        {
-            var what = new List<string>();
-            Count(Pods.Length + FreedPods.Length, "pod");
-            Count(Rules.Length + RemovedRules.Length, "rule");
-            Count(Sets.Sum(s => s.Added.Length + s.Removed.Length), "peer");
-            return what.Count == 0 ? Because : $"{Because}: {string.Join(", ", what)}";
+        var what = new List<string>();
+        Count(Pods.Length + FreedPods.Length, "pod");
+        Count(Rules.Length + RemovedRules.Length, "rule");
+        Count(Sets.Sum(s => s.Added.Length + s.Removed.Length), "peer");
+        return what.Count == 0 ? Because : $"{Because}: {string.Join(", ", what)}";
 
-            void Count(int number, string of)
-            {
-                if (number > 0)
-                    what.Add(string.Create(CultureInfo.InvariantCulture, $"{number} {of}{(number == 1 ? "" : "s")}"));
-            }
+        void Count(int number, string of)
+        {
+            if (number > 0)
+                what.Add(string.Create(CultureInfo.InvariantCulture, $"{number} {of}{(number == 1 ? "" : "s")}"));
         }
     }
 
-    public string Describe() => $"{Source} #{SequenceNr}: {Description}";
-
-    /// <summary>The change alone, without its place.</summary>
-    public JsonElement ToPayload() =>
-        JsonSerializer.SerializeToElement(this with { Source = default, SequenceNr = 0 }, PolicyJson.Default.PoliciesChanged);
-
-    /// <exception cref="JsonException">It is no such payload.</exception>
-    public static PoliciesChanged FromPayload(JsonElement payload) =>
-        payload.Deserialize(PolicyJson.Default.PoliciesChanged) ?? throw new JsonException($"{Manifest} is null");
+    /// <summary>Whether something has changed for the pod on any network.</summary>
+    public bool IsAbout(string pod) =>
+        Pods.Any(p => $"{p.Namespace}/{p.Name}" == pod) || FreedPods.Any(p => p == pod || p.StartsWith($"{pod}@", StringComparison.Ordinal));
 }
 
 /// <summary>A change of a set of addresses that rules name.</summary>

@@ -1,8 +1,8 @@
 using System.Globalization;
+using Fabric.Agent.Endpoints;
 using Fabric.Cluster;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Addresses;
 

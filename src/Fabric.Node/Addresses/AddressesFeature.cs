@@ -1,14 +1,14 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Addresses;
@@ -56,4 +56,11 @@ internal static class AddressesFeature
             onNetworkChange(s, publisher.Wake);
             return publisher;
         });
+
+    public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddPart(s =>
+    {
+        var (cluster, places) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterPlaces>());
+        Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (places.Addresses, places.State);
+        return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
+    });
 }

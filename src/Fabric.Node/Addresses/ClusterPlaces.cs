@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 
 namespace Fabric.Node.Addresses;
 

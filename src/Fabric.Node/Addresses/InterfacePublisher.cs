@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Addresses;
 

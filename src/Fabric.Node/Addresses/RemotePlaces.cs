@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Remoting;
 
 namespace Fabric.Node.Addresses;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Addresses;
 

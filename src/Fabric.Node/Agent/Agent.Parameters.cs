@@ -1,14 +1,13 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux.State;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
 
@@ -57,13 +56,10 @@ public sealed partial class Agent
         var vteps = await VtepsAsync(directory, api, cancellationToken);
         var withAddresses = options with { UnderlayAddresses = vteps };
         var (narrowest, widest, _) = Underlay.Mtu(vteps, peers);
-        var most = (options.Encryption.IsOn ? WireGuardLayout.MaxPayloadBytes(widest.MtuBytes, vteps) : widest.MtuBytes) - withAddresses.OverheadBytes;
-        if (options.MtuBytes > most)
-        {
-            throw new AgentException($"--mtu {options.MtuBytes}: with {options.Overlay.ToString().ToLowerInvariant()}"
-                + $"{(options.Encryption.IsOn ? " and WireGuard" : "")} at most {most} bytes fit through {widest.Name}; larger packets would vanish");
-        }
-        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? narrowest.MtuBytes - withAddresses.OverheadBytes,
+        var mtu = new PodMtu(options, vteps);
+        if (mtu.Through(widest.MtuBytes) is var max && options.MtuBytes > max)
+            throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would vanish");
+        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.InTunnel(narrowest.MtuBytes),
             BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsSource(vteps, peers) };
     }
 

@@ -1,6 +1,13 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -8,13 +15,6 @@ using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Unix;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;

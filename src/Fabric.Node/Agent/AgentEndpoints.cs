@@ -1,10 +1,10 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath;
 using Fabric.History;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;

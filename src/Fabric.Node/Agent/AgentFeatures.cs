@@ -1,8 +1,15 @@
-using Fabric.Datapath.Routing;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
+using Fabric.Encryption.Agent;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
-using Fabric.Node.Base;
 using Fabric.Node.Bgp;
+using Fabric.Node.Compatibility;
 using Fabric.Node.Compatibility.Flannel;
 using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Compatibility.Linen;
@@ -10,30 +17,34 @@ using Fabric.Node.Compatibility.Ovn4nfv;
 using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Connections;
 using Fabric.Node.Egress;
-using Fabric.Node.Encryption;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 using Fabric.Node.Policies;
-using Fabric.Node.Remoting;
-using Fabric.Node.Routing;
 using Fabric.Node.Services;
 using Fabric.Node.Traffic;
+using Fabric.Routing.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>What the agent is made of.</summary>
-internal static class AgentFeatures
+public static class AgentFeatures
 {
+    public static void Install() => InstalledFeatures.Install(
+        HistoryFeatures.ForJournals(),
+        [new PolicyAgentFeature(), new ServicesAgentFeature(), new EgressAgentFeature(), new BgpAgentFeature()],
+        RoutingAgentFeature.ForAgent(),
+        EncryptionAgentFeature.ForAgent(),
+        [new FlowRecordsAgentFeature(), new CompatibilityAgentFeature()]);
+
     /// <summary>Registers the features that use the machine only through registered services. The simulation runs this same list.</summary>
     public static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddControlPlane().AddCluster().AddAddresses().AddDirectRouting().AddEncryption();
+        services.AddControlPlane().AddCluster().AddAddresses();
+        foreach (var feature in AgentFeature.All)
+            feature.AddServices(services, options);
         if (options.Kubernetes is not null)
         {
-            services.AddKubernetes();
+            services.AddKubernetes().AddAddressEvents();
             services.AddEgress();
         }
         if (options is { Kubernetes: not null, FollowsPolicies: true })
@@ -47,7 +58,9 @@ internal static class AgentFeatures
     public static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddMachine().AddHostWatch().AddPart<MountWatch>().AddLinen().AddVSwitch();
-        services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>().AddBgp(options.Bgp).AddWireGuard();
+        services.AddBgp(options.Bgp);
+        foreach (var feature in AgentFeature.All)
+            feature.AddHostServices(services, options);
         services.AddOvsCni(options);
         services.AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
         if (options.MetricsAddress is not null)
@@ -76,11 +89,4 @@ internal static class AgentFeatures
             services.AddInstallation(wanted);
         return services;
     }
-
-    /// <summary>What features remove when Fabric is uninstalled.</summary>
-    public static IEnumerable<FeatureCleanup> Cleanups(RawOptions options) =>
-    [
-        OvsCniFeature.Cleanup(options),
-        BgpFeature.Cleanup(options),
-    ];
 }

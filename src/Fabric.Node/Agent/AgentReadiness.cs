@@ -1,10 +1,10 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages.Cni;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
 

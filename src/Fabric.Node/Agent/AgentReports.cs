@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.CniServer;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Agent;
 
@@ -108,7 +108,7 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
         log.Warn($"drift {(repaired ? "repaired" : "found")}: {foreign} foreign flows, {missing} missing");
     }
 
-    public void PathChanged(PeerPath path)
+    public void PathChanged(BfdStatus path)
     {
         if (path.IsUp)
             log.Info($"the path to {path.Peer} is up again");

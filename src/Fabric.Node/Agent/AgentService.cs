@@ -1,7 +1,7 @@
 using System.Runtime.ExceptionServices;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Options;
 using Microsoft.Extensions.Hosting;
 
 namespace Fabric.Node.Agent;

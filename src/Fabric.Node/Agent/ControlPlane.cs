@@ -1,4 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Mtu;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
@@ -8,13 +15,8 @@ using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
 using Fabric.Node.Compatibility.Linen;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
@@ -108,7 +110,7 @@ internal static class ControlPlane
         });
 
     private static IServiceCollection AddReconcilers(this IServiceCollection services) => services
-        .AddSingleton(s => s.GetRequiredService<NodeOptions>().Datapath.NewFlowPlan())
+        .AddSingleton(s => AgentFeature.NewFlowPlan(s.GetRequiredService<NodeOptions>()))
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
@@ -124,11 +126,11 @@ internal static class ControlPlane
         {
             var options = s.GetRequiredService<NodeOptions>();
             return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
-                options.NoMasqueradeCidrs, options.ServiceCidrs, options.Datapath.NewHostFeatures(), s.GetRequiredService<TimeProvider>(),
-                s.GetRequiredService<AgentLog>());
+                options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostFeature>()],
+                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
         })
         .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
-        .AddSingleton<LinkReconciler>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
+        .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
         .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 

@@ -1,12 +1,12 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Fabric.Node.Policies;
 
 namespace Fabric.Node.Agent;

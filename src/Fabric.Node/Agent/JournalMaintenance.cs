@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
 

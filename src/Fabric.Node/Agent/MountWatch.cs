@@ -1,7 +1,7 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Node.Base;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
 

@@ -1,12 +1,12 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Agent;
 
@@ -33,7 +33,7 @@ internal sealed class NodeCore(
     /// <exception cref="AgentException">The journal holds an event that only a newer version knows.</exception>
     public static async Task<NodeFold> ReadAsync(INodeJournal journal, TimeProvider time, CancellationToken cancellationToken)
     {
-        var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default), FeatureSet.Causes);
+        var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default), AgentFeature.AllCauses);
         await fold.LoadAsync(cancellationToken);
         return fold.StoppedAt is { } stop ? throw new AgentException($"{stop}; install the version that wrote it, or a newer one") : fold;
     }

@@ -1,10 +1,10 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
 
 namespace Fabric.Node.Agent;
 

@@ -1,10 +1,10 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
 using Fabric.Node.Compatibility.Flannel;
 using Fabric.Node.Compatibility.KVSwitch;
-using Fabric.Node.Options;
 using Fabric.Node.Services;
 
 namespace Fabric.Node.Agent;

@@ -1,9 +1,9 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
-using Fabric.Node.Base;
 using Fabric.Node.Bgp.Frr;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Bgp;
 

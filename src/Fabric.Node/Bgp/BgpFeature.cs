@@ -1,8 +1,9 @@
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Node.Bgp.Frr;
 using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Bgp;
@@ -23,7 +24,7 @@ internal static class BgpFeature
     }
 
     /// <summary>FRR's sockets, and its configuration with the peers' passwords.</summary>
-    public static FeatureCleanup Cleanup(RawOptions raw) => new()
+    public static HostCleanup Cleanup(RawOptions raw) => new()
     {
         RemoveFiles = () => FrrFiles.Remove(raw.Text("bgp-dir")!),
         Folders = [raw.Text("bgp-dir")!],

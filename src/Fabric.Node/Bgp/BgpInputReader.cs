@@ -1,18 +1,17 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Datapath.Routing;
 using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
-using Fabric.Node.Base;
 using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Cluster;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Bgp;
 

@@ -2,10 +2,10 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Messages;
 using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Options;
 using Fabric.Node.Services.Health;
 
 namespace Fabric.Node.Bgp;
@@ -36,7 +36,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         }
         var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
         // Only direct packets use the main table's routes to other nodes' pods. In the mode tunnel these would take the host's own packets.
-        var pods = bridge.DirectMtuBytes is null || options.RoutingMode == RoutingMode.Tunnel ? bridge.ClusterCidrs : bridge.PodCidrs;
+        var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs;
         return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
             [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unselected = [.. Unselected()] };
     }

@@ -1,7 +1,7 @@
+using Fabric.Agent.Endpoints;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Bgp;
 

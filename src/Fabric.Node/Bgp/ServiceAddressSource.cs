@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Bgp;
 

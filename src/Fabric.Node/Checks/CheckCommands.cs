@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Checks;
 

@@ -1,6 +1,6 @@
+using Fabric.Agent.Options;
 using Fabric.Messages;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Checks;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Checks;
 
@@ -39,7 +40,7 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         // Other programs' changes to the bridge are not this version's doing.
         var before = await PastNode.OfAsync(
             past with { State = past.State with { Drift = null } }, services?.State ?? ServiceState.Empty, new FlowTexts(history), cancellationToken);
-        var plan = options.Datapath.NewFlowPlan();
+        var plan = AgentFeature.NewFlowPlan(options);
         plan.HasMeters = true;
         var after = before.With(before.State, plan.For(before.State).Values.SelectMany(flows => flows)
             .Aggregate(RecordedFlows.Empty, (flows, planned) => flows.Add(planned.Text.Id, planned.Flow)));

@@ -1,8 +1,9 @@
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Checks;
 
@@ -23,11 +24,8 @@ internal static class KernelChecks
         const string Name = "kernel-modules";
         if (!DatapathTypes.IsKernel(options.DatapathType))
             return CheckResult.Pass(Name, $"Linux {release}; the userspace datapath needs no module");
-        string[] needed =
-        [
-            "openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" },
-            .. options.Encryption.IsOn ? ["wireguard"] : Array.Empty<string>(),
-        ];
+        var ofFeatures = HostRequirements.Of(options).KernelModules;
+        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }, .. ofFeatures];
         // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
         var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Find($"/lib/modules/{release}/{file}")).OfType<string>()
             .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();
@@ -36,10 +34,10 @@ internal static class KernelChecks
             ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
             : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
                 "install your distribution's extra kernel modules"
-                + (options.Encryption.IsOn ? "" : ", or set options.datapath-type=netdev for the userspace datapath"));
+                + (ofFeatures.IsEmpty ? ", or set options.datapath-type=netdev for the userspace datapath" : ""));
 
         // Built-in code has a folder in /sys/module only if it has parameters, as the tunnels do, and such a kernel may have no /lib/modules.
-        bool IsBuiltIn(string module) => module switch { "openvswitch" => hasFamily("ovs_datapath"), "wireguard" => hasFamily(module), _ => false };
+        bool IsBuiltIn(string module) => module == "openvswitch" ? hasFamily("ovs_datapath") : ofFeatures.Contains(module) && hasFamily(module);
     }
 
     public static CheckResult Nftables()

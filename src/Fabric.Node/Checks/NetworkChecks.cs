@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Datapath.Encryption;
 using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
-using Fabric.Node.Options;
 using static Fabric.Datapath.Drivers.Underlay;
 
 namespace Fabric.Node.Checks;
@@ -14,9 +14,6 @@ namespace Fabric.Node.Checks;
 /// <param name="named">The addresses in its Node object.</param>
 internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAddress[] peers)
 {
-    /// <summary>RFC 8200, section 5.</summary>
-    private const int MinIpv6Mtu = 1280;
-
     /// <summary>Known after <see cref="Run"/>, if the node has an underlay address.</summary>
     public NodeUnderlay? Underlay { get; private set; }
 
@@ -27,7 +24,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
             var addresses = !options.UnderlayAddresses.IsEmpty ? options.UnderlayAddresses
                 : Choose(named, IsOwn) is { IsEmpty: false } own ? own
                 : DefaultAddress();
-            return [Cidrs(addresses), PodMtu(addresses)];
+            return [Cidrs(addresses), CheckMtu(addresses)];
         }
         catch (AgentException e)
         {
@@ -35,22 +32,21 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
         }
     }
 
-    private CheckResult PodMtu(ImmutableArray<IpAddress> addresses)
+    private CheckResult CheckMtu(ImmutableArray<IpAddress> addresses)
     {
         const string Name = "mtu";
         var path = Mtu(addresses, peers).Narrowest;
-        var overhead = (options with { UnderlayAddresses = addresses }).OverheadBytes
-            + (options.Encryption.IsOn ? path.MtuBytes - WireGuardLayout.MaxPayloadBytes(path.MtuBytes, addresses) : 0);
+        var overhead = path.MtuBytes - new PodMtu(options, addresses).Through(path.MtuBytes);
         var mtu = options.MtuBytes ?? path.MtuBytes - overhead;
         Underlay = new NodeUnderlay(addresses, Math.Min(mtu + overhead, path.MtuBytes), overhead, options.OverlayPort,
             options.UsesRemoting ? options.RemotingAddress?.Port ?? NodeOptions.RemotingPort : 0,
-            [.. ((IPEndPoint?[])[options.MetricsAddress, options.HealthAddress]).OfType<IPEndPoint>().Select(e => e.Port)],
-            options.Encryption.IsOn ? [.. Enumerable.Range(options.Encryption.Port, WireGuardLayout.DeviceCount)] : null);
+            [.. ((IPEndPoint?[])[options.MetricsAddress, options.HealthAddress]).OfType<IPEndPoint>().Select(e => e.Port)]);
+        Underlay = HostRequirements.Of(options).UdpPorts.Aggregate(Underlay, (underlay, needed) => needed.Set.Ports.AddTo(underlay, needed.Ports));
         return mtu + overhead > path.MtuBytes
             ? CheckResult.Fail(Name, $"pods' packets of {mtu} bytes don't fit through {path.Name}",
                 $"set options.mtu to auto, or to at most {path.MtuBytes - overhead}")
-            : mtu < MinIpv6Mtu && options.ClusterCidrs.Any(c => c.IsV6)
-            ? CheckResult.Fail(Name, $"pods get the MTU {mtu}, and IPv6 needs {MinIpv6Mtu}", $"raise the underlay's MTU to {MinIpv6Mtu + overhead}")
+            : mtu < PodMtu.MinIpv6Bytes && options.ClusterCidrs.Any(c => c.IsV6)
+            ? CheckResult.Fail(Name, $"pods get the MTU {mtu}, and IPv6 needs {PodMtu.MinIpv6Bytes}", $"raise the underlay's MTU to {PodMtu.MinIpv6Bytes + overhead}")
             : CheckResult.Pass(Name, $"pods get {mtu}, through {path.Name}");
     }
 

@@ -1,6 +1,6 @@
+using Fabric.Agent.Options;
 using Fabric.Messages;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 

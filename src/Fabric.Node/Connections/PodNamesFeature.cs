@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Connections;

@@ -1,4 +1,8 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Egress;
 using Fabric.Cluster.Kubernetes;
@@ -6,10 +10,6 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Egress;

@@ -1,11 +1,11 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
 using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Egress;

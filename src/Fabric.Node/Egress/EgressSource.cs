@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster.Egress;
 using Fabric.Messages;
 using Fabric.Node.Addresses;
-using Fabric.Node.Cluster;
 using Fabric.Policy;
 
 namespace Fabric.Node.Egress;

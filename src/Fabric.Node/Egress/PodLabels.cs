@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Egress;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Fabric.Agent.Base;
 using Fabric.Linux;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Install;
 

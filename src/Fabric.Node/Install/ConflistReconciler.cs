@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Install;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Fabric.Node.Options;
+using Fabric.Agent.Options;
 
 namespace Fabric.Node.Install;
 

@@ -1,4 +1,4 @@
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Features;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
-using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
@@ -10,10 +9,10 @@ using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.Node.Install;
 
-/// <summary>What agents have left in the kernel: host ends of pod links, VLAN and WireGuard devices, virtual IPs, routing rules, and nftables tables.</summary>
-internal sealed class KernelRemains : IDisposable
+/// <summary>What agents have left in the kernel: host ends of pod links, nftables tables, and the features' devices, addresses and routes.</summary>
+internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDisposable
 {
-    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "netdev fabric-direct", "inet fabric-addresses", "inet fabric-encryption"];
+    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "inet fabric-addresses"];
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
 
@@ -42,11 +41,11 @@ internal sealed class KernelRemains : IDisposable
             if (_host.DeleteAddress(address))
                 report($"address {address.Address} removed");
         }
-        foreach (var change in FeatureSet.Uninstall(_host))
+        foreach (var change in features.SelectMany(feature => feature.RemoveRoutes(_host)))
             report(change);
         using var nftables = Nftables.Open();
         var there = nftables.Run("list tables").Split('\n').Select(line => line.Trim()).ToHashSet(StringComparer.Ordinal);
-        foreach (var table in Tables.Where(t => there.Contains($"table {t}")))
+        foreach (var table in Tables.Concat(features.SelectMany(feature => feature.Tables)).Where(t => there.Contains($"table {t}")))
         {
             nftables.Run($"delete table {table}");
             report($"nftables' table {table} removed");
@@ -55,7 +54,8 @@ internal sealed class KernelRemains : IDisposable
 
     public void Dispose() => _host.Dispose();
 
-    private static bool IsOurs(Link link) =>
+    private bool IsOurs(Link link) =>
         LinkAlias.TryParse(link.Alias, out _)
-            || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup or VlanInterfaces.Group or WireGuardLayout.Group;
+            || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup or VlanInterfaces.Group
+                || features.Any(feature => feature.LinkGroups.Contains(link.Group));
 }

@@ -1,12 +1,12 @@
+using Fabric.Agent.Features;
+using Fabric.Agent.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Install;
 
 /// <summary>What agents have written on a machine's Node object.</summary>
-internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IEnumerable<FeatureCleanup> features, TimeProvider time) : IDisposable
+internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
 {
     // Kept between attempts, so that each one tries the next of the API server's endpoints.
     private KubernetesApi? _api;

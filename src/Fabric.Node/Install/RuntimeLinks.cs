@@ -1,5 +1,5 @@
 using System.Text;
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 

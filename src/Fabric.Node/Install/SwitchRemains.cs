@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Agent.Features;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
@@ -45,7 +45,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
 
     /// <summary>Removes the bridges with their ports and flows, and pods' ports from the bridges of others.</summary>
     /// <exception cref="IOException">Open vSwitch refuses, or does not carry it out.</exception>
-    public async Task RemoveAsync(IEnumerable<FeatureCleanup> features, Action<string> report, CancellationToken cancellationToken)
+    public async Task RemoveAsync(IEnumerable<HostCleanup> features, Action<string> report, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(Patience, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);

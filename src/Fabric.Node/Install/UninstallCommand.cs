@@ -1,12 +1,13 @@
 using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
+using Fabric.Agent.Base;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 using Fabric.Node.Services;
 
 namespace Fabric.Node.Install;
@@ -16,13 +17,10 @@ internal static class UninstallCommand
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
-    private static readonly string[] s_shared =
-        ["state-dir", "cni-socket", "admin-socket", "ovs-db", "sysctl-dir", "kubernetes", "node-name", "bgp-dir", "bridge-marker", "bridge-marker-prefix"];
-
     /// <summary>Defines the command.</summary>
-    public static Command Create(Func<RawOptions, IEnumerable<FeatureCleanup>> cleanups, TimeProvider time)
+    public static Command Create(TimeProvider time)
     {
-        var shared = s_shared.ToDictionary(name => name, Like);
+        var shared = NodeOptionSpecs.All.Where(spec => spec.IsForUninstall).ToDictionary(spec => spec.Name, Like);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
         var force = new Option<bool>("--force") { Description = "Continue although pods are attached. They lose their network." };
         var stay = new Option<bool>("--stay") { Description = "Try until nothing is left, then wait for SIGTERM: for a DaemonSet, which restarts what ends." };
@@ -49,7 +47,7 @@ internal static class UninstallCommand
         {
             var errors = new List<string>();
             var raw = RawOptions.Read(parsed, shared, parsed.GetValue(config), errors, refusesUnknown: false);
-            FeatureCleanup[] features = [.. cleanups(raw)];
+            HostCleanup[] features = [.. AgentFeature.All.Select(feature => feature.CleanupOf(raw))];
             using var remains = RemainsOf(raw, features, errors, time);
             if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
                 errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
@@ -131,7 +129,7 @@ internal static class UninstallCommand
         _ => new KubernetesPlace(Kubeconfig: text),
     };
 
-    private static NodeObjectRemains? RemainsOf(RawOptions raw, FeatureCleanup[] features, List<string> errors, TimeProvider time)
+    private static NodeObjectRemains? RemainsOf(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)
     {
         if (PlaceOf(raw.Text("kubernetes")!) is not { } place)
             return null;
@@ -146,10 +144,9 @@ internal static class UninstallCommand
         return new NodeObjectRemains(servers.Behind(place), new NodeName(name), features, time);
     }
 
-    private static Option<string?> Like(string name)
+    private static Option<string?> Like(OptionSpec spec)
     {
-        var spec = NodeOptionSpecs.Named(name);
-        var byDefault = name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
+        var byDefault = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
         return new Option<string?>(spec.Flag) { Description = $"As the agent's: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };
     }
 }

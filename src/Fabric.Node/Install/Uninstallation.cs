@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Features;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.State;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Install;
 
@@ -18,7 +18,7 @@ namespace Fabric.Node.Install;
 /// <param name="ovsDb">unix: and the absolute path of Open vSwitch's database socket.</param>
 /// <param name="report">Receives one sentence for each thing: what became of it.</param>
 public sealed class Uninstallation(
-    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<FeatureCleanup> features, TimeProvider time,
+    string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<HostCleanup> features, TimeProvider time,
     Action<string> report)
 {
     /// <summary>A file that every state directory has, and no other directory.</summary>
@@ -39,7 +39,7 @@ public sealed class Uninstallation(
     {
         // A running agent would put everything back within a minute.
         using var alone = Directory.Exists(stateDir) ? FileLock.Acquire(stateDir) : null;
-        using var kernel = new KernelRemains();
+        using var kernel = new KernelRemains(features);
         _isAllGone = true;
         await using var ovs = await OpenSwitchAsync(cancellationToken);
         var pods = kernel.Attached.Select(a => ovs?.Pods.GetValueOrDefault(a) ?? a.ToString()).Distinct().Order(StringComparer.Ordinal).ToImmutableArray();

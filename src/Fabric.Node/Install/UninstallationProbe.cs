@@ -1,5 +1,5 @@
 using System.Net;
-using Fabric.Node.Endpoints;
+using Fabric.Agent.Endpoints;
 using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Node.Install;

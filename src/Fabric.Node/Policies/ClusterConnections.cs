@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Remoting;
 using Fabric.Node.Traffic;
 using Fabric.Policy;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using Fabric.Agent.Kubernetes;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

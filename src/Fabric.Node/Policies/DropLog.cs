@@ -1,8 +1,8 @@
 using System.Globalization;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Node.Connections;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Kubernetes;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

@@ -1,17 +1,17 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
 using Fabric.Node.Connections;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Policies;

@@ -1,5 +1,5 @@
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 
 namespace Fabric.Node.Policies;
 

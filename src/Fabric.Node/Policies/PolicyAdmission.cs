@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

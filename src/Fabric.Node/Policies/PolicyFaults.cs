@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

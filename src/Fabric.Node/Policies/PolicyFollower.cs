@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Node.Connections;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 using Fabric.Policy;
 
 namespace Fabric.Node.Policies;

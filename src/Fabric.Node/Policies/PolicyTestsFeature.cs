@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
 using Fabric.Node.Connections;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Policies;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.Remoting;
 using Fabric.Messages;
-using Fabric.Node.Remoting;
 
 namespace Fabric.Node.Policies;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Services;
 

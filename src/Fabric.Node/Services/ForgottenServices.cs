@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Services;
 

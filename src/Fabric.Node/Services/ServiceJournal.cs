@@ -1,11 +1,11 @@
 using System.Buffers;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Services;
 
@@ -37,7 +37,7 @@ internal sealed class ServiceJournal : IAsyncDisposable
     {
         (_journal, _stream, _clock, _retention) = (journal, head.Stream, clock, retention);
         (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
-        _host = beside.StartBeside(ServiceEvents.StreamKind, ServiceEvents.Catalog);
+        _host = beside.StartBeside(ServiceEvents.Kind, ServiceEvents.Catalog);
         _host.Register(_recorder, journal);
     }
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Endpoints;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 
 namespace Fabric.Node.Services;
 
@@ -14,7 +14,8 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
     public IEnumerable<AdminRoute> Routes =>
     [
         new(AdminPaths.Services, ServicesAsync, "at"),
-        new(AdminPaths.Events, EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsOfServices, ChecksParameters = true },
+        new(AdminPaths.Events, EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(new ServiceEvents()),
+            ChecksParameters = true },
     ];
 
     private async Task ServicesAsync(AdminRequest request)

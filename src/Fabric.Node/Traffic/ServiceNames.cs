@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Traffic;
 

@@ -1,10 +1,10 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 using Fabric.Node.Connections;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Fabric.Node.Traffic.Export;
 using Fabric.Policy;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
+using Fabric.Agent.Endpoints;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Prometheus;
 
 namespace Fabric.Node.Traffic;

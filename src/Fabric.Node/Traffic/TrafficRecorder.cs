@@ -1,13 +1,13 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Traffic;

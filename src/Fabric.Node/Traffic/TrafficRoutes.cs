@@ -1,8 +1,8 @@
 using Fabric.Actors;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Traffic;
 

@@ -4,7 +4,7 @@ namespace Fabric.Remoting;
 
 /// <summary>One certificate authority as the record keeps it.</summary>
 /// <param name="Certificate">DER.</param>
-/// <param name="Key">PKCS #8, not encrypted: the record's place must be as safe as the cluster.</param>
+/// <param name="Key">PKCS #8, without a password: the record's place must be as safe as the cluster.</param>
 /// <param name="SignsFrom">Until then it is trusted and signs nothing.</param>
 internal sealed record AuthorityKey(byte[] Certificate, byte[] Key, DateTimeOffset SignsFrom);
 

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Fabric.Cli;
+using Fabric.CommandLine.Output;
 using Fabric.Ui.State;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;

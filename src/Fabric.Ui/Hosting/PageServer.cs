@@ -2,6 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Fabric.Cli;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
 using Fabric.History;
 using Fabric.Ui.Journals;
 using Fabric.Ui.Layout;

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Cli;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cli;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -76,7 +76,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
             return new MapNode(node, state, true, [.. MapPod.Of(node, own)], own.Tunnels.Count,
                 own.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !own.Tunnels.ContainsKey(other))])
             {
-                Direct = own.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => own.Routing.IsDirect(peer.Peer, cidr))),
+                Direct = own.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => PeerPath.IsDirect(own, peer.Peer, cidr))),
             };
         }
     }

@@ -1,4 +1,7 @@
 using Fabric.Cli;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 

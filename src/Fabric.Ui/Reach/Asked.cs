@@ -1,5 +1,6 @@
 using System.Globalization;
 using Fabric.Cli;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Ui.State;
 

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Cli;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ui.Journals;

@@ -1,4 +1,5 @@
 using Fabric.Cli;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ui.Journals;

@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Cli;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Messages;
 

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using Fabric.Cli;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 

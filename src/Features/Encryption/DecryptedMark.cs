@@ -1,4 +1,4 @@
-namespace Fabric.Entities;
+namespace Fabric.Encryption;
 
 /// <summary>The packet mark with which the host tells the bridge that a tunnel packet came through WireGuard.</summary>
 public static class DecryptedMark

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Encryption;
 
 /// <summary>What this node encrypts, and with which keys: the fold over its <see cref="EncryptionChanged"/>.</summary>
 /// <param name="Keys">Its own, the newest last.</param>
 /// <param name="ByPeer">The peers that have keys.</param>
 public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGuardKey> Keys, ImmutableSortedDictionary<NodeName, EncryptionPeer> ByPeer)
-    : IStateSlice
+    : IPeerPathSource
 {
     private const int MaxPeersPerEvent = 100;
 
@@ -20,6 +21,9 @@ public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGua
     public bool IsInUse => Mode != EncryptionMode.Off || !Keys.IsEmpty;
 
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("encryption", EncryptionStateJson.Default.EncryptionState);
+
+    // Direct packets would enter the bridge before the rules of strict mode see them.
+    bool IPeerPathSource.RequiresTunnel => Mode == EncryptionMode.Strict;
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EncryptionChanged change ? After(change) : this;
 

@@ -1,22 +1,25 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Entities;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Routing;
 
 /// <summary>A change of the paths from this node to other nodes' pods on the default network.</summary>
 /// <param name="Mode">The node's mode from now on.</param>
 /// <param name="Paths">New and changed paths.</param>
 /// <param name="RemovedPaths">Pod CIDRs that are gone, or are tunneled because the mode says so.</param>
-public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> Paths, ImmutableArray<Cidr> RemovedPaths) : FeatureEvent, IInterningEvent
+public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> Paths, ImmutableArray<Cidr> RemovedPaths)
+    : FeatureEvent, IInterningEvent, IPeerPathEvent
 {
-    public const string Manifest = "routing-changed/1";
-
     public const string StreamKind = "node-routing";
 
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts => [(CauseSet.Of(Source).Id, CauseSet.Of(Source).Text)];
 
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
+
+    public IEnumerable<NodeName>? AffectedPeers() => RemovedPaths.IsEmpty ? Paths.Select(path => path.Peer) : null;
 
     public override string Summarize() => !Paths.IsEmpty ? Some(Paths, "; ")
         : $"routing mode {Names.Of(Mode)}{(RemovedPaths.IsEmpty ? "" : $", no direct path to {Some(RemovedPaths, ", ")}")}";
@@ -65,4 +68,5 @@ public enum PathKind
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(RoutingChanged))]
+[JsonSerializable(typeof(PeerRoute[]))]
 public sealed partial class RoutingJson : JsonSerializerContext;

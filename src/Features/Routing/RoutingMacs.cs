@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Routing;
 
 /// <summary>The MACs by which bridge and host mark frames on the gateway device. The userspace datapath has no packet mark.</summary>
 public static class RoutingMacs

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Routing;
 
 /// <summary>Which peers this node reaches without encapsulation: the fold over its <see cref="RoutingChanged"/>.</summary>
 /// <param name="Paths">By the peers' pod CIDRs. A CIDR that is missing has not been probed yet, and is tunneled.</param>
-public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Cidr, PeerRoute> Paths) : IStateSlice
+public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Cidr, PeerRoute> Paths) : IPeerPathSource
 {
     public static RoutingState Empty { get; } = new(RoutingMode.Tunnel, ImmutableSortedDictionary<Cidr, PeerRoute>.Empty);
 
@@ -16,6 +17,8 @@ public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Ci
     IStateSlice IStateSlice.Apply(IEvent e) => e is RoutingChanged change
         ? new RoutingState(change.Mode, Paths.RemoveRange(change.RemovedPaths).SetItems(change.Paths.Select(p => KeyValuePair.Create(p.PodCidr, p))))
         : this;
+
+    PersistenceId? IPeerPathSource.PathStream(NodeName node) => RoutingChanged.Stream(node);
 
     /// <summary>A CIDR that has passed to another node does not inherit the path.</summary>
     public PeerRoute? PathTo(NodeName peer, Cidr podCidr) => Paths.GetValueOrDefault(podCidr) is { } path && path.Peer == peer ? path : null;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Fabric.Node.Options;
+using Fabric.Agent.Options;
 
 namespace Fabric.Cli.Tests;
 

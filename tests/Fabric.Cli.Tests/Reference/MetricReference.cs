@@ -8,7 +8,9 @@ internal static partial class MetricReference
 {
     public static string Generate()
     {
-        var source = string.Concat(Directory.GetFiles(Path.Combine(LabCheckout.Root, "src", "Fabric.Node"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText));
+        var source = string.Concat(((string[])["Fabric.Agent", "Fabric.Node", "Features"])
+            .SelectMany(folder => Directory.GetFiles(Path.Combine(LabCheckout.Root, "src", folder), "*.cs", SearchOption.AllDirectories))
+                .Select(File.ReadAllText));
         var metrics = Declaration().Matches(source).OrderBy(metric => metric.Groups["name"].Value, StringComparer.Ordinal).ToList();
         // A metric that is declared in another way must not go unnoticed.
         Assert.Equal(Name().Matches(source).Select(name => name.Value).Order(StringComparer.Ordinal), metrics.Select(metric => metric.Groups["name"].Value));

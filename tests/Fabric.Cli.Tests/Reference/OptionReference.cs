@@ -1,4 +1,4 @@
-using Fabric.Node.Options;
+using Fabric.Agent.Options;
 
 namespace Fabric.Cli.Tests;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 using Fabric.Policy;
 using static Fabric.History.Tests.Traffic.Flows;

@@ -1,3 +1,4 @@
+using Fabric.CommandLine.Sources;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.History.Tests;

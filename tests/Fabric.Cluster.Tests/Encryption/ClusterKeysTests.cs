@@ -1,7 +1,8 @@
 using Fabric.Actors;
-using Fabric.Cluster.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
-using static Fabric.Cluster.Encryption.ClusterKeys.Command;
+using static Fabric.Encryption.Agent.ClusterKeys.Command;
 
 namespace Fabric.Cluster.Tests;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
 
 namespace Fabric.Contracts;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.Encryption;
 using Fabric.Lab;
 using Fabric.Messages;
 

@@ -1,5 +1,5 @@
+using Fabric.Encryption;
 using Fabric.Lab;
-using Fabric.Messages;
 using static Fabric.EndToEnd.EncryptedNodes;
 
 namespace Fabric.EndToEnd;
@@ -36,7 +36,7 @@ public sealed class EncryptedOverlayTests
             LabWait.Until(() => prometheus.Query("fabric_encryption_healthy == 1").Count == 2, "the fault ends", EncryptedNodes.Timeout);
         }
         BlockWireGuard(lab.Second);
-        await NodeAdmin.MustOperateAsync(lab.First, $"{AdminPaths.RotateKeys}?node={lab.First.Lab.Name}");
+        await NodeAdmin.MustOperateAsync(lab.First, $"{EncryptionFeature.RotatePath}?node={lab.First.Lab.Name}");
         MustFire("FabricWireGuardHandshakesFail", "FabricEncryptionIncomplete");
 
         Assert.Equal(LabPrometheus.AlertsOf("fabric-encryption"), fired);

@@ -1,3 +1,4 @@
+using Fabric.Encryption;
 using Fabric.Lab;
 using Fabric.Messages;
 using static Fabric.EndToEnd.EncryptedNodes;

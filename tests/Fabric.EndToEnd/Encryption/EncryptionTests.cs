@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Encryption;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Routing;
 using static Fabric.EndToEnd.EncryptedNodes;
 using static Fabric.EndToEnd.RackLab;
 

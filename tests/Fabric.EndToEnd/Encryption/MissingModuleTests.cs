@@ -1,5 +1,5 @@
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Lab;
 using Fabric.Linux;
 

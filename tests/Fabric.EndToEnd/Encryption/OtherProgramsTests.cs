@@ -1,5 +1,5 @@
+using Fabric.Encryption;
 using Fabric.Lab;
-using Fabric.Messages;
 using static Fabric.EndToEnd.EncryptedNodes;
 
 namespace Fabric.EndToEnd;

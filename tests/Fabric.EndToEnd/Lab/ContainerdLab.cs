@@ -1,8 +1,8 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Lab;
-using Fabric.Node.Base;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.EndToEnd;

@@ -1,6 +1,6 @@
 using Fabric.Kubernetes;
 using Fabric.Lab;
-using Fabric.Messages;
+using Fabric.Routing;
 using static Fabric.EndToEnd.BgpLab;
 using static Fabric.EndToEnd.RackLab;
 

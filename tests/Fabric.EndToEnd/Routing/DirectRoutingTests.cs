@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Lab;
-using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Routing;
 using static Fabric.EndToEnd.RackLab;
 
 namespace Fabric.EndToEnd;

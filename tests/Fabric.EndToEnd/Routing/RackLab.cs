@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Lab;
-using Fabric.Messages;
+using Fabric.Routing;
 
 namespace Fabric.EndToEnd;
 

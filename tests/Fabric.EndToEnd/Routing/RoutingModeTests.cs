@@ -1,7 +1,6 @@
 using System.Net.Sockets;
-using Fabric.Entities;
 using Fabric.Lab;
-using Fabric.Messages;
+using Fabric.Routing;
 using static Fabric.EndToEnd.RackLab;
 
 namespace Fabric.EndToEnd;

@@ -1,5 +1,7 @@
+using Fabric.Encryption;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Routing;
 
 namespace Fabric.History.Tests;
 

@@ -1,4 +1,4 @@
-using Fabric.Messages;
+using Fabric.Encryption;
 
 namespace Fabric.Kernel;
 

@@ -1,5 +1,5 @@
 using Fabric.Contracts;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption.Agent;
 
 namespace Fabric.Kernel;
 

@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Contracts;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Linux;
 using Fabric.Messages;
 

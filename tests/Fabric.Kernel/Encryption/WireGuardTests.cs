@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Contracts;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
 
 namespace Fabric.Kernel;

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Encryption;
 
 namespace Fabric.Messages.Tests;
 

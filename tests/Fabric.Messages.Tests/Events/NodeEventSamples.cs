@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Encryption;
+using Fabric.Routing;
 
 namespace Fabric.Messages.Tests;
 

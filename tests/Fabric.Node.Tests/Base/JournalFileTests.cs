@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
-using Fabric.Node.Base;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests;

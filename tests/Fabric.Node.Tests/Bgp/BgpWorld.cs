@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Bgp;
 using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.Bgp;

@@ -1,10 +1,10 @@
 using System.Net.Sockets;
+using Fabric.Agent.Options;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Node.Bgp;
 using Fabric.Node.Bgp.Frr;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.Bgp;
 

@@ -1,8 +1,7 @@
-using Fabric.Messages;
 using Fabric.Node.Checks;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests;
 
@@ -22,7 +21,7 @@ public sealed class KernelChecksTests : IDisposable
         _host.CreateSubdirectory("sys/module/vxlan");
         if (modules.Length > 0)
             File.WriteAllText(Path.Combine(_host.CreateSubdirectory("lib/modules/7.2").FullName, "modules.dep"), modules);
-        var options = SampleOptions.Parameters("a").Options with { Encryption = EncryptionOptions.Off with { Mode = EncryptionMode.On } };
+        var options = SampleOptions.Parameters("a").Options.WithFeatures(("encryption", "wireguard"));
 
         var result = KernelChecks.Modules(options, new HostTree(_host.FullName), "7.2", families.Split(' ').Contains);
 

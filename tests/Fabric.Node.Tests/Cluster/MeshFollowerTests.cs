@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
@@ -7,7 +8,6 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Fabric.Node.Tests.Kubernetes;
 using Microsoft.Extensions.Logging.Abstractions;
 

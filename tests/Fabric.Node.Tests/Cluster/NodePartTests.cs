@@ -1,7 +1,7 @@
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
-using Fabric.Node.Cluster;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests;

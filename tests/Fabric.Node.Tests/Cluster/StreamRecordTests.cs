@@ -1,10 +1,10 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests;

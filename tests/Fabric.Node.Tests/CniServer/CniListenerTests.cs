@@ -1,11 +1,11 @@
 using System.Net.Sockets;
 using System.Text;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Lab;
 using Fabric.Linux.Unix;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Tests.CniServer;
 

@@ -1,7 +1,7 @@
 using System.Text;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Tests.CniSpec;
 

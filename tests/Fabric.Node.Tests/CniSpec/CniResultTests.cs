@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 using Fabric.Node.Install;
 using FsCheck;
 using FsCheck.Fluent;

@@ -1,6 +1,6 @@
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Tests.CniSpec;
 

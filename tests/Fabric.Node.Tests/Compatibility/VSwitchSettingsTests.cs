@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Options;
 using Fabric.Messages;
 using Fabric.Node.Compatibility.KVSwitch;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.Compatibility;
 

@@ -2,12 +2,14 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using Fabric.Agent.Features;
 using Fabric.Contracts;
 using Fabric.Datapath.Drivers;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Install;
 using Fabric.Node.Tests.Pipeline;
+using Fabric.TestSetup;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests;
@@ -243,7 +245,7 @@ public sealed class LinuxMachineTests : MachineContract
 
         bench.Run(() =>
         {
-            using var remains = new KernelRemains();
+            using var remains = new KernelRemains([.. AgentFeature.All.Select(feature => feature.CleanupOf(AgentTestOptions.Raw()))]);
             remains.Remove(said.Add);
             return true;
         });

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Egress;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -9,6 +8,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -152,7 +152,7 @@ public sealed class EgressFlowsTests
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), string.Join('\n', documented));
     }
 
-    private static FlowPlan Plan() => new FeatureSet { NotMasqueraded = [Cidr.Parse("192.0.2.0/24")] }.NewFlowPlan();
+    private static FlowPlan Plan() => AgentTestOptions.NewFlowPlan(("no-masquerade-cidr", "192.0.2.0/24"));
 
     private static PacketTrace Run(string packet, ConnectionState state) =>
         PacketTrace.Run(FlowTables.Of(Flows), Packet.Parse(packet), new TraceOptions { Connections = [state] });

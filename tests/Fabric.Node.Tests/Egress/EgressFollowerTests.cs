@@ -18,12 +18,12 @@ public sealed class EgressFollowerTests
         await node.SettleAsync();
         Assert.Equal("db:- web:billing", node.Pods);
         Assert.Equal("EgressAddress billing changed: EgressAddress billing leaves under 192.0.2.1 at node node-b; 2 pods",
-            Assert.Single(node.Written).Description);
+            Assert.Single(node.Written).Summarize());
 
         node.Delete("billing");
         await node.SettleAsync();
         Assert.True(node.Fold.State.Egress is { IsEmpty: true, Pods.IsEmpty: true });
-        Assert.Equal("EgressAddress billing was deleted: 2 pods", node.Written[^1].Description);
+        Assert.Equal("EgressAddress billing was deleted: 2 pods", node.Written[^1].Summarize());
     });
 
     [Fact]

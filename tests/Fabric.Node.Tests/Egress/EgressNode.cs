@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
@@ -9,7 +10,6 @@ using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Fabric.Node.Egress;
-using Fabric.Node.Kubernetes;
 using Fabric.Node.Tests.Kubernetes;
 using Fabric.Policy;
 

@@ -1,5 +1,4 @@
-using Fabric.Datapath.Encryption;
-using Fabric.Node.Encryption;
+using Fabric.Encryption.Agent;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests;

@@ -1,6 +1,5 @@
-using Fabric.Datapath.Encryption;
-using Fabric.Messages;
-using Fabric.Node.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 
 namespace Fabric.Node.Tests;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Fabric.Actors;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
 
 namespace Fabric.Node.Tests;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using Fabric.Agent.Endpoints;
 using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Policies;
 
 namespace Fabric.Node.Tests;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
+using Fabric.Agent.Endpoints;
 using Fabric.Node.Addresses;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Policies;
 using Fabric.Node.Services;
 

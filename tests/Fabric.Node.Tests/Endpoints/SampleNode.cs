@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
 using Fabric.Cluster;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
 using Fabric.Ovs.OpenFlow;
 using OfPort = Fabric.Messages.OfPort;
 
@@ -44,12 +44,12 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     public UpgradeFacts? Upgrade { get; set; } = new(FormatLevel.First, IsFinal: false, ["node-b (unreachable)"], TimeSpan.FromHours(72), null);
 
     /// <summary>What BFD says.</summary>
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     public void WatchesPath(string state)
     {
         var peer = State.Tunnels.Keys.Single();
-        Paths = Paths.SetItem(peer, new PeerPath(peer, state, "Control Detection Time Expired"));
+        Paths = Paths.SetItem(peer, new BfdStatus(peer, state, "Control Detection Time Expired"));
     }
 
     /// <summary>What operators have asked the cluster for.</summary>

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json;
+using Fabric.Agent.Endpoints;
 using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
 using Fabric.Node.Services;
 using Fabric.Node.Tests.Services;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Lab;
-using Fabric.Node.Base;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;

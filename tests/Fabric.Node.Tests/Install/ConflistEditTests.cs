@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Node.Base;
 using Fabric.Node.Install;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests;
 

@@ -3,7 +3,7 @@ using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
+using Fabric.Node.Addresses;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

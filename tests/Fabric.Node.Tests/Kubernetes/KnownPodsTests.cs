@@ -1,9 +1,9 @@
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Kubernetes;

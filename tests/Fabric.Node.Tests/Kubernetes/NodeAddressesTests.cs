@@ -1,9 +1,9 @@
 using System.Text;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using System.Net;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
-using Fabric.Node.Remoting;
 using Fabric.Ovs.Unixctl;
 using Fabric.Remoting;
 
@@ -32,8 +32,8 @@ public sealed class NodeNetworkReportTests
             Member("node-d", MemberState.Down), Member("node-e", MemberState.Leaving),
             Member("node-x", MemberState.Removed) with { IsFormer = true }) with
         {
-            Paths = ImmutableSortedDictionary<NodeName, PeerPath>.Empty.Add(
-                new NodeName("node-b"), new PeerPath(new NodeName("node-b"), "down", "Control Detection Time Expired")),
+            Paths = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty.Add(
+                new NodeName("node-b"), new BfdStatus(new NodeName("node-b"), "down", "Control Detection Time Expired")),
         });
         Assert.Equal(new PeerCounts(Up: 1, Leaving: 1, Joining: 0, Unreachable: 1, Down: 1, Failing: 3), status.Peers);
         Assert.Equal(["node-b: the path is down: Control Detection Time Expired", "node-c: unreachable: reason", "node-d: down: reason"],
@@ -123,7 +123,7 @@ public sealed class NodeNetworkReportTests
 
     internal static NodeFacts Facts(params ImmutableArray<MemberView> members) => new(Start, new AgentIdentity(new NodeName("node-a"), "uid-a", 1, "1.0", Start),
         Readiness.Ready, NodeState.Initial with { PodCidrs = [Cidr.Parse("10.244.1.0/24")] }, true, true, null, 0, [],
-        ImmutableSortedDictionary<NodeName, PeerPath>.Empty, [], 0, new ClusterFacts("kubernetes:", true, Start, null, false, members, [], [], []));
+        ImmutableSortedDictionary<NodeName, BfdStatus>.Empty, [], 0, new ClusterFacts("kubernetes:", true, Start, null, false, members, [], [], []));
 
     private static MemberView Member(string name, MemberState state) => new(new NodeName(name), state, Start, "reason", 1, $"uid-{name}",
         [IpAddress.Parse("192.0.2.7")], "1.0", [], false, false);

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

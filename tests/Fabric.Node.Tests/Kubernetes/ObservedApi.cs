@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
-using Fabric.Node.Endpoints;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Tests.Kubernetes;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
+using Fabric.Agent.CniSpec;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

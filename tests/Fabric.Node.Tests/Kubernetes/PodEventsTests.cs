@@ -1,8 +1,8 @@
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.CniServer;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.Node.CniServer;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

@@ -1,5 +1,5 @@
+using Fabric.Agent.Options;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Node.Agent;
-using Fabric.Node.Options;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests.Options;

@@ -1,8 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
-using Fabric.Node.Options;
+using Fabric.Routing;
+using Fabric.Routing.Agent;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Tests;

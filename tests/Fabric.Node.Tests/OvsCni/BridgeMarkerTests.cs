@@ -1,6 +1,6 @@
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Node.Compatibility.OvsCni;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.OvsCni;
 

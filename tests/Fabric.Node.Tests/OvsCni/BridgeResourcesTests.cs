@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Node.Compatibility.OvsCni;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Tests.OvsCni;
 

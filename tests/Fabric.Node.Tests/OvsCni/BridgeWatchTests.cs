@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Compatibility.OvsCni;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.OvsCni;

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Compatibility.OvsCni;
-using Fabric.Node.Options;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.OvsCni;

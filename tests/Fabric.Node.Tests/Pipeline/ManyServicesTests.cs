@@ -1,10 +1,10 @@
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Scratch;
 using Fabric.Services;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -25,7 +25,7 @@ public sealed class ManyServicesTests
         await using var connection = await OpenFlowConnection.ConnectAsync($"unix:{scratch.Folder}/br-many.mgmt", TimeProvider.System);
         var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network)).With(ServiceState.Empty.Apply(1,
             new ServicesChanged("test", [.. Enumerable.Range(1, Services).Select(Frontend)], [], []) { Scope = ServiceScope.Pods }));
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
 
         var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
         var groups = state.Services.Frontends.SelectMany(ServiceGroups.For).ToArray();

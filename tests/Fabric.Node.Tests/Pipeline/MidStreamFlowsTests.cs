@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -72,7 +72,7 @@ public sealed class MidStreamFlowsTests
     {
         var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network)).WithPod("db", 20, [Pod])
             .With(new PoliciesChanged("a policy", [], [], [], [], [new PodPolicies("default", "db", null, false, ingress, egress, [])], []));
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         if (servers is not null)
             plan.Sources.OfType<PolicyFlowSource>().Single().Servers =
                 ImmutableDictionary<AttachmentId, PodServers>.Empty.Add(state.Ports.Keys.Single(), servers);

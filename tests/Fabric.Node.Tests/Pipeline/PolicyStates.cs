@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.TestSetup;
 using OfPort = Fabric.Messages.OfPort;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -50,7 +50,7 @@ internal static class PolicyStates
 
     /// <summary>The flows of policies alone.</summary>
     internal static ImmutableArray<Flow> PolicyFlowsOf(NodeState state) =>
-        [.. new FeatureSet().NewFlowPlan().For(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
+        [.. AgentTestOptions.NewFlowPlan().For(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
 
     internal static PolicyRule Rule(uint id, PolicyDirection direction, ImmutableArray<string>? peers, params ImmutableArray<PolicyPort> ports) => new(
         id, new PolicyRef("NetworkPolicy", "default", "db"), "ingress[0]", direction, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, peers,

@@ -4,7 +4,6 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Datapath;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -13,6 +12,7 @@ using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Policies;
 using Fabric.Ovs.OpenFlow;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -21,7 +21,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
 {
     private const ushort Port = 7070;
 
-    private readonly FlowPlan _plan = new FeatureSet { LogsDrops = true }.NewFlowPlan();
+    private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan(("log-drops", "annotated"));
     private readonly ProgrammedFlows _programmed = new();
     private NodeState _state = NodeState.Initial;
 

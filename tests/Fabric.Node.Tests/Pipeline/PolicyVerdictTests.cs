@@ -1,4 +1,3 @@
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
@@ -8,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -23,7 +23,7 @@ public sealed class PolicyVerdictTests
     [InlineData(6)]
     public void Every_packet_of_a_connection_is_judged_as_the_policies_say(int seed)
     {
-        var (random, state, plan) = (new RandomPolicies(seed), RandomPolicies.Start, new FeatureSet().NewFlowPlan());
+        var (random, state, plan) = (new RandomPolicies(seed), RandomPolicies.Start, AgentTestOptions.NewFlowPlan());
         var (allowed, forbidden) = (0, 0);
         for (var step = 0; step < 60; step++)
         {
@@ -97,7 +97,7 @@ public sealed class PolicyVerdictTests
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         await using var scratch = await ScratchSwitch.StartAsync(
             Directory.CreateTempSubdirectory("fab-t-pol-").FullName, TimeProvider.System, deadline.Token);
-        var (random, state, plan) = (new RandomPolicies(11), RandomPolicies.Start, new FeatureSet().NewFlowPlan());
+        var (random, state, plan) = (new RandomPolicies(11), RandomPolicies.Start, AgentTestOptions.NewFlowPlan());
         var (allowed, forbidden) = (0, 0);
         for (var step = 0; step < 40; step++)
         {
@@ -134,7 +134,7 @@ public sealed class PolicyVerdictTests
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]).With(new PoliciesChanged("a", [.. rules], [],
             [new PeerSetChanged("many", [.. Enumerable.Range(0, 10_000).Select(PeerAt)], []), new PeerSetChanged("few", [PeerAt(7)], [])], [],
             [new PodPolicies("default", "db", null, false, true, true, [.. rules.Select(r => new AppliedRule(r.Id))])], []));
-        var flows = new FeatureSet().NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
+        var flows = AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
         Assert.Equal(255, flows.Max(f => f.Actions.OfType<ConjunctionAction>().Count()));
 
         await scratch.AddBridgeAsync("br-many", [], flows, deadline.Token);

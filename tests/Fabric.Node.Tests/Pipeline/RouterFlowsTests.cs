@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -8,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -42,7 +42,7 @@ public sealed class RouterFlowsTests
         { "in_port=12,icmp,dl_src=0a:58:00:00:00:0c,dl_dst=0a:fa:b0:00:00:01,nw_src=10.1.0.5,nw_dst=10.1.0.9,nw_ttl=9,icmp_type=8", "Forward" },
     };
 
-    private static ImmutableArray<Flow> Flows { get; } = [.. new FeatureSet().NewFlowPlan().For(State).Values.SelectMany(f => f).Select(f => f.Flow)];
+    private static ImmutableArray<Flow> Flows { get; } = [.. AgentTestOptions.NewFlowPlan().For(State).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     private static NodeState State
     {
@@ -122,7 +122,7 @@ public sealed class RouterFlowsTests
     [Fact]
     public void A_network_that_is_reached_through_the_router_alone_is_forgotten_with_the_last_routed_one()
     {
-        var (plan, far) = (new FeatureSet().NewFlowPlan(), Tunnel.Id(new NodeName("node-2"), new NetworkName("far")));
+        var (plan, far) = (AgentTestOptions.NewFlowPlan(), Tunnel.Id(new NodeName("node-2"), new NetworkName("far")));
         Assert.Contains(far, plan.For(State).Keys);
 
         var without = plan.For(State with { Networks = State.Networks.Remove(new NetworkName("left")).Remove(new NetworkName("right")) });

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Datapath.Services;
@@ -9,6 +8,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
 using Fabric.Services;
+using Fabric.TestSetup;
 using OfPort = Fabric.Ovs.OpenFlow.OfPort;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -80,7 +80,7 @@ public sealed class ServiceFlowsTests
             [PolicyStates.Rule(1, PolicyDirection.Egress, ["known"], new PolicyPort(PolicyPort.Tcp, 8080))], [],
             [new PeerSetChanged("known", [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("172.30.0.9/32")], [])], [],
             [new PodPolicies("default", "a", null, false, false, true, [new AppliedRule(1)])], []));
-        var flows = FlowTables.Of(new FeatureSet().NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
         var packet = Packet.Parse("in_port=11,tcp,dl_src=0a:58:00:00:00:0b,dl_dst=0a:fa:b0:00:00:01,nw_src=10.244.1.11,nw_dst=10.96.0.1,tp_dst=80");
 
         // A pod can't keep itself away, and always reaches its own node.
@@ -95,7 +95,7 @@ public sealed class ServiceFlowsTests
     [Fact]
     public void Pods_find_node_ports_at_the_addresses_that_are_named()
     {
-        var plan = new FeatureSet { NodePortCidrs = [Cidr.Parse("172.30.0.0/24")] }.NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan(("nodeport-addresses", "172.30.0.0/24"));
         Assert.Equal(["nw_dst=172.30.0.1"], plan.For(StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"))).Values.SelectMany(f => f)
             .Where(f => f.Text.Text.EndsWith("goto_table:45", StringComparison.Ordinal)).Select(f => f.Flow.Match.ToString().Split(',')[^1]));
     }
@@ -103,7 +103,7 @@ public sealed class ServiceFlowsTests
     [Fact]
     public void A_ClusterIP_refuses_its_other_ports_until_its_last_frontend_is_gone()
     {
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         var state = StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"), Frontend(2, "10.96.0.1") with { Port = 443 });
         var packet = Packet.Parse(
             "in_port=11,tcp,dl_src=0a:58:00:00:00:0b,dl_dst=0a:fa:b0:00:00:01,nw_src=10.244.1.11,nw_dst=10.96.0.1,tp_dst=81,tcp_flags=syn");
@@ -136,7 +136,7 @@ public sealed class ServiceFlowsTests
     public void Changed_endpoints_change_no_flow()
     {
         var frontend = Frontend(1, "10.96.0.1") with { Endpoints = [new(IpAddress.Parse(s_endpoints[0][0]), 8080)] };
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         var state = StateWith(frontend);
         var before = plan.For(state);
         var change = new EndpointsChanged(1, [new(IpAddress.Parse(s_endpoints[0][2]), 8080)], []);
@@ -149,12 +149,12 @@ public sealed class ServiceFlowsTests
     public void Without_Services_there_is_no_further_flow()
     {
         var state = StateWith(Frontend(1, "10.96.0.1"));
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         Assert.Contains(plan.For(state).Keys, owner => owner.Kind == FrontendPlan.Kind);
 
         state = state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], []) { Scope = ServiceScope.Off }));
 
-        Assert.Equal(Texts(new FeatureSet().NewFlowPlan().For(state.With(ServiceState.Empty))), Texts(plan.For(state)));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state.With(ServiceState.Empty))), Texts(plan.For(state)));
 
         static IEnumerable<string> Texts(ImmutableSortedDictionary<PersistenceId, ImmutableArray<PlannedFlow>> plan) =>
             plan.Values.SelectMany(f => f).Select(f => f.Text.Text);
@@ -174,7 +174,7 @@ public sealed class ServiceFlowsTests
         var state = StateWith(frontends) is var all && all.Bridge.Configured is { } bridge
             ? all with { Bridge = all.Bridge with { Configured = bridge with { NodeAddresses = [own] } } }
             : throw new InvalidOperationException();
-        var flows = FlowTables.Of(new FeatureSet().NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
         var groups = frontends.SelectMany(ServiceGroups.For).ToImmutableDictionary(g => g.Id);
 
         foreach (var pod in s_pods)
@@ -209,7 +209,7 @@ public sealed class ServiceFlowsTests
         {
             NodePort = (ushort)(30_000 + id), ExternalPolicy = (TrafficPolicy)random.Next(2),
         }).ToArray();
-        var flows = FlowTables.Of(new FeatureSet().NewFlowPlan().For(StateWith(ServiceScope.All, frontends)).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(StateWith(ServiceScope.All, frontends)).Values.SelectMany(f => f).Select(f => f.Flow));
         var groups = frontends.SelectMany(f => FrontendGroups.For(f, ServiceScope.All)).ToImmutableDictionary(g => g.Id);
 
         foreach (var frontend in frontends)

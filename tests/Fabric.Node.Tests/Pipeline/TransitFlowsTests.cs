@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -43,7 +43,7 @@ public sealed class TransitFlowsTests
     };
 
     private static ImmutableArray<Flow> Flows { get; } =
-        [.. new FeatureSet().NewFlowPlan().For(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
+        [.. AgentTestOptions.NewFlowPlan().For(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     [Theory]
     [MemberData(nameof(Packets))]
@@ -67,7 +67,7 @@ public sealed class TransitFlowsTests
             Assert.True((string)row[1] == EndOf(trace), $"{row[0]} should end at {row[1]}, not at {EndOf(trace)}:\n{trace}");
         }
         // A chain that leads outside passes on packets from everywhere. Open vSwitch prints those flows just as they were sent.
-        ImmutableArray<Flow> outside = [.. new FeatureSet().NewFlowPlan().For(State(outside: true)).Values.SelectMany(f => f).Select(f => f.Flow)];
+        ImmutableArray<Flow> outside = [.. AgentTestOptions.NewFlowPlan().For(State(outside: true)).Values.SelectMany(f => f).Select(f => f.Flow)];
         await scratch.AddBridgeAsync("br-outside", [], outside, deadline.Token);
         await using var connection = await OpenFlowConnection.ConnectAsync($"unix:{scratch.Folder}/br-outside.mgmt", TimeProvider.System);
         Assert.Equal(outside.Select(f => f.ToString()).Order(StringComparer.Ordinal),

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -8,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -157,6 +157,6 @@ public sealed class UplinkFlowsTests
                 [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PolicyPort(PolicyPort.Tcp, 80))], [],
                 [new PeerSetChanged("known", [PolicyPeer.Parse("172.16.33.2/32"), PolicyPeer.Parse("172.16.33.33/32")], [])], [],
                 [new PodPolicies("default", "db", lan, false, true, true, [new AppliedRule(1)])], []));
-        return [.. new FeatureSet().NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];
+        return [.. AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];
     }
 }

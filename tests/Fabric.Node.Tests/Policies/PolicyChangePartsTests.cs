@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Policies;
@@ -22,7 +23,7 @@ public sealed class PolicyChangePartsTests
         { AreRead = true };
         var parts = PolicyChangeParts.Of(change, 8000).ToList();
         Assert.True(parts.Count > 20);
-        Assert.All(parts, p => Assert.InRange(p.ToPayload().GetRawText().Length, 1, 12_000));
+        Assert.All(parts, p => Assert.InRange(JsonSerializer.Serialize(p, PolicyJson.Default.PoliciesChanged).Length, 1, 12_000));
         Assert.Equal([.. Enumerable.Repeat<bool?>(null, parts.Count - 1), true], parts.Select(p => p.AreRead));
 
         var whole = before.Apply(2, change);

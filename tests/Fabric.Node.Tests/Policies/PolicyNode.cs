@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Fabric.Actors;
+using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
@@ -9,7 +10,6 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
 using Fabric.Node.Policies;
 using Fabric.Node.Tests.Kubernetes;
 

@@ -34,7 +34,7 @@ public sealed class FlowOriginsTests
         var envelope = new EventEnvelope
         {
             Stream = ClusterObserver.Id(s_source), SequenceNr = number, Ordering = number, CommitId = new CommitId("node-a", 1, number), Hlc = default,
-            WallTime = default, Manifest = PoliciesChanged.Manifest, Correlation = CorrelationId.None, Crc32C = 0, Payload = default,
+            WallTime = default, Manifest = "policies-changed/1", Correlation = CorrelationId.None, Crc32C = 0, Payload = default,
         };
         _origins.Apply(before, _state = before.Apply(envelope, e), envelope, e);
     }

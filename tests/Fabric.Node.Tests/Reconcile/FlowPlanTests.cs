@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Contracts;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests;
 
@@ -21,13 +21,13 @@ public sealed class FlowPlanTests
     public void After_any_changes_the_plan_is_that_of_a_new_one(int seed)
     {
         var random = new Random(seed);
-        var grown = new FeatureSet().NewFlowPlan();
+        var grown = AgentTestOptions.NewFlowPlan();
         var state = NodeState.Initial with { Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge } };
         for (var step = 0; step < 300; step++)
         {
             for (var changes = random.Next(1, 4); changes > 0; changes--)
                 state = Change(state, random);
-            Assert.Equal(Texts(new FeatureSet().NewFlowPlan(), state), Texts(grown, state));
+            Assert.Equal(Texts(AgentTestOptions.NewFlowPlan(), state), Texts(grown, state));
         }
     }
 
@@ -35,7 +35,7 @@ public sealed class FlowPlanTests
     public void A_network_that_comes_or_goes_leaves_the_flows_of_others_as_they_are()
     {
         var state = Attached(NodeState.Initial with { Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge } }, 1, null);
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         var before = plan.For(state)[Port.Id(AttachmentOf(1))];
         var with = state with { Networks = state.Networks.SetItem(Networks[0], Joined(Networks[0], 2)) };
         Assert.True(plan.For(with).ContainsKey(new PersistenceId("network", "blue")));

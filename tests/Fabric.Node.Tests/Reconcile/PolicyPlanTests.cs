@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
+using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests;
 
@@ -17,12 +17,12 @@ public sealed class PolicyPlanTests
     [InlineData(4)]
     public void After_any_changes_the_plan_is_that_of_a_new_one(int seed)
     {
-        var (random, state, grown) = (new RandomPolicies(seed), RandomPolicies.Start, new FeatureSet().NewFlowPlan());
+        var (random, state, grown) = (new RandomPolicies(seed), RandomPolicies.Start, AgentTestOptions.NewFlowPlan());
         for (var step = 0; step < 300; step++)
         {
             for (var changes = step % 3; changes >= 0; changes--)
                 state = random.Change(state);
-            Assert.Equal(Texts(new FeatureSet().NewFlowPlan().For(state)), Texts(grown.For(state)));
+            Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state)), Texts(grown.For(state)));
         }
     }
 
@@ -30,7 +30,7 @@ public sealed class PolicyPlanTests
     public void One_more_address_changes_the_flows_of_its_block_alone()
     {
         var state = Selected(Enumerable.Range(0, 2000));
-        var (plan, programmed) = (new FeatureSet().NewFlowPlan(), new ProgrammedFlows());
+        var (plan, programmed) = (AgentTestOptions.NewFlowPlan(), new ProgrammedFlows());
         programmed.Reset(plan.For(state));
         var change = programmed.ChangeTo(plan.For(state.With(Members([PeerAt(7777)], []))));
         Assert.Equal("rule/10.244.30.0/24", Assert.Single(change.Owners).ToString());
@@ -41,10 +41,10 @@ public sealed class PolicyPlanTests
     [Fact]
     public void Many_members_that_go_at_once_leave_the_others()
     {
-        var (plan, state) = (new FeatureSet().NewFlowPlan(), Selected(Enumerable.Range(0, 2000)));
+        var (plan, state) = (AgentTestOptions.NewFlowPlan(), Selected(Enumerable.Range(0, 2000)));
         _ = plan.For(state);
         var rest = state.With(Members([PeerAt(9999)], [.. Enumerable.Range(0, 1500).Select(PeerAt)]));
-        Assert.Equal(Texts(new FeatureSet().NewFlowPlan().For(rest)), Texts(plan.For(rest)));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(rest)), Texts(plan.For(rest)));
         Assert.Equal(501, plan.For(rest).Values.SelectMany(f => f).Count(f => f.Text.Text.Contains("conjunction(1,2/3)", StringComparison.Ordinal)));
     }
 
@@ -67,7 +67,7 @@ public sealed class PolicyPlanTests
     public void A_new_pod_brings_its_policies_in_the_same_change()
     {
         var state = Selected([1]).WithoutPod("db");
-        var (plan, programmed) = (new FeatureSet().NewFlowPlan(), new ProgrammedFlows());
+        var (plan, programmed) = (AgentTestOptions.NewFlowPlan(), new ProgrammedFlows());
         programmed.Reset(plan.For(state));
         var change = programmed.ChangeTo(plan.For(state.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")])));
         Assert.Equal(["port/db/eth0", "rule/10.244.1.0/24"], change.Owners.Select(o => o.ToString()));
@@ -110,9 +110,9 @@ public sealed class PolicyPlanTests
     {
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]);
         Assert.Empty(PolicyStates.PolicyFlowsOf(state));
-        var plan = new FeatureSet().NewFlowPlan();
+        var plan = AgentTestOptions.NewFlowPlan();
         _ = plan.For(state.With(new PoliciesChanged("a", [], [], [], [], [new PodPolicies("default", "db", null, true, false, false, [])], [])));
-        Assert.Equal(Texts(new FeatureSet().NewFlowPlan().For(state)), Texts(plan.For(state)));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state)), Texts(plan.For(state)));
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class PolicyPlanTests
             [new PodPolicies("default", "db", null, false, true, true, [new AppliedRule(1), new AppliedRule(2)])], []));
         var logging = silent.With(new PoliciesChanged("b", [denying with { LogsDrops = true }], [], [], [],
             [silent.Policies.Pods.Values.Single() with { LogsDrops = true }], []));
-        var (plan, off) = (new FeatureSet { LogsDrops = true }.NewFlowPlan(), Texts(new FeatureSet().NewFlowPlan().For(silent)).ToHashSet());
+        var (plan, off) = (AgentTestOptions.NewFlowPlan(("log-drops", "annotated")), Texts(AgentTestOptions.NewFlowPlan().For(silent)).ToHashSet());
         Assert.Equal(off, Texts(plan.For(logging)).ToHashSet());
 
         plan.HasMeters = true;

@@ -1,6 +1,6 @@
-using Fabric.Datapath.Routing;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Routing.Agent;
 
 namespace Fabric.Node.Tests.Routing;
 

@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.History;
@@ -6,7 +7,6 @@ using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Fabric.Node.Agent;
-using Fabric.Node.Options;
 using Fabric.Node.Services;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 using Fabric.Node.Services;
 using Fabric.Node.Tests.Kubernetes;
 

@@ -78,7 +78,8 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         var change = _policies.ChangeFrom(State, because);
         // The state is folded from what the journal has stored.
         if (!change.IsEmpty)
-            State = State.Apply(State.SequenceNr + 1, PoliciesChanged.FromPayload(change.ToPayload()));
+            State = State.Apply(State.SequenceNr + 1,
+            JsonSerializer.SerializeToElement(change, PolicyJson.Default.PoliciesChanged).Deserialize(PolicyJson.Default.PoliciesChanged)!);
         Assert.True(_policies.ChangeFrom(State, because).IsEmpty, "what has just been journalled is to be journalled again");
         return change;
     }

@@ -1,5 +1,5 @@
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
+using Fabric.TestSetup;
 
 namespace Fabric.Policy.Tests.Oracle;
 
@@ -39,7 +39,7 @@ public sealed class IncrementalPoliciesTests
             var before = at.State;
             at.Update(cluster, grown[at.Node].State);
             if (!ReferenceEquals(before, at.State))
-                AssertEqual(Texts(LabSwitch.FlowsOf(new FeatureSet().NewFlowPlan(), at.State)), Texts(at.Flows), what);
+                AssertEqual(Texts(LabSwitch.FlowsOf(AgentTestOptions.NewFlowPlan(), at.State)), Texts(at.Flows), what);
             if (step % 50 == 0)
                 AssertVerdicts(cluster, grown, switches, random, what);
         }

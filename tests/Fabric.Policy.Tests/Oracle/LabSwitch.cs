@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Net;
-using Fabric.Datapath.Features;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.TestSetup;
 
 namespace Fabric.Policy.Tests.Oracle;
 
@@ -19,7 +19,7 @@ internal sealed class LabSwitch
     private static readonly ImmutableArray<Cidr> ClusterCidrs = [Cidr.Parse("10.244.0.0/16"), Cidr.Parse("fd00:10:244::/48")];
 
     private readonly Dictionary<AttachmentId, LabPort> _ports = [];
-    private readonly FlowPlan _plan = new FeatureSet().NewFlowPlan();
+    private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan();
     private ushort _lastPort = FirstPodPort - 1;
 
     public LabSwitch(LabNode node)

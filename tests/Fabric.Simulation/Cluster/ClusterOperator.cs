@@ -1,5 +1,5 @@
+using Fabric.Agent.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
 
 namespace Fabric.Simulation;
 

@@ -1,8 +1,8 @@
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
 namespace Fabric.Simulation;
 

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.CniSpec;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Simulation;
 

@@ -1,9 +1,9 @@
-using Fabric.Contracts;
+using Fabric.Agent.Options;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Routing;
 using OfPort = Fabric.Ovs.OpenFlow.OfPort;
 
 namespace Fabric.Simulation;
@@ -53,8 +53,8 @@ internal sealed class PacketWalk(IReadOnlyList<SimulatedMachine> machines)
             return (at, verdict, false);
         if (output.Port == TunnelPort(at) && machines.FirstOrDefault(m => IpAddress.Parse(m.Spec.Vtep).Bits == sent[OxmField.TunDst]) is { } vtep)
         {
-            var arrived = sent.With(OxmField.InPort, TunnelPort(vtep).Value).With(OxmField.TunSrc, IpAddress.Parse(at.Spec.Vtep).Bits)
-                .With(OxmField.PktMark, at.WireGuard.Send(vtep.WireGuard) == Delivery.Encrypted ? DecryptedMark.Value : 0);
+            var arrived = sent.With(OxmField.InPort, TunnelPort(vtep).Value).With(OxmField.TunSrc, IpAddress.Parse(at.Spec.Vtep).Bits);
+            arrived = at.Features.Aggregate(arrived, (plain, feature) => feature.Send(plain, vtep));
             return (vtep, Run(vtep, arrived), false);
         }
         if (!IsDirect(at, verdict))

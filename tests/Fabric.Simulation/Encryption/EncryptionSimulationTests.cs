@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Fabric.Contracts;
-using Fabric.Datapath.Encryption;
-using Fabric.Messages;
-using Fabric.Node.Options;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
+using Fabric.Routing;
 
 namespace Fabric.Simulation;
 

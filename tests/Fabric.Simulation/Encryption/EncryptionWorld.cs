@@ -1,6 +1,8 @@
-using Fabric.Cluster.Encryption;
 using Fabric.Contracts;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
+using Fabric.Routing;
 
 namespace Fabric.Simulation;
 
@@ -37,7 +39,7 @@ internal sealed class EncryptionWorld
         foreach (var machine in cluster.Present)
         {
             var (setup, name) = (machine.WireGuard.Setup, machine.Spec.Name);
-            var mtu = isOn ? ReducedMtu : MachineNetwork.MtuBytes - (machine.RoutingMode == RoutingMode.Tunnel ? machine.Spec.Options.OverheadBytes : 0);
+            var mtu = isOn ? ReducedMtu : MachineNetwork.MtuBytes - (machine.RoutingMode == RoutingMode.Tunnel ? MachineNetwork.VxlanBytes : 0);
             if (setup.IsStrict != (mode == EncryptionMode.Strict) || setup.Keys.Length != (isOn ? 1 : 0) || machine.KeyStore.Load().Length != setup.Keys.Length)
                 return $"{name} has {setup.Keys.Length} keys, and is {(setup.IsStrict ? "" : "not ")}strict";
             if (setup.Sessions.Length != (isOn ? cluster.Present.Count() - 1 : 0))

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Encryption;
-using Fabric.Messages;
-using Fabric.Node.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 
 namespace Fabric.Simulation;
 

@@ -1,7 +1,7 @@
 using Fabric.Contracts;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Simulation;
 
@@ -31,7 +31,7 @@ public sealed class SimulatedWireGuardTests : WireGuardContract
             SimulatedMachine Machine(string name, string vtep)
             {
                 var machine = SimulatedMachine.WithoutAgent(run, new MachineSpec { Name = name, Vtep = vtep, Network = network });
-                machine.Encryption = EncryptionOptions.Off with { Port = Port };
+                machine.Encryption = machine.Encryption with { Port = Port };
                 return machine;
             }
         }

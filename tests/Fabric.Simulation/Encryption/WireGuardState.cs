@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Contracts;
-using Fabric.Datapath.Encryption;
+using Fabric.Encryption;
+using Fabric.Encryption.Agent;
 using Fabric.Messages;
 
 namespace Fabric.Simulation;
@@ -61,6 +62,6 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
         var peer = Network.Machines.FirstOrDefault(m => m.HasPower && Network.IsPluggedIn(m) && m.WireGuard.Vtep == session.Vteps[0]);
         var reverse = peer?.WireGuard.Setup.Sessions.FirstOrDefault(s => s.OwnKey == session.PeerKey && s.PeerKey == session.OwnKey && s.Vteps.Contains(Vtep));
         return reverse is not null && Network.IsPluggedIn(machine) && session.EndpointPort == peer!.Encryption.Port + reverse.Device
-            && !Network.BlockedPorts.Contains(session.EndpointPort) && !Network.BlockedPorts.Contains(reverse.EndpointPort) ? (peer.WireGuard, reverse) : null;
+            && !Network.BlockedPorts.Contains(session.EndpointPort) && !Network.BlockedPorts.Contains(reverse.EndpointPort) ? (peer!.WireGuard, reverse) : null;
     }
 }

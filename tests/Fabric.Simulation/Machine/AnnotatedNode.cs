@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Simulation;
 

@@ -5,7 +5,7 @@ namespace Fabric.Simulation;
 /// <summary>The network by which machines reach each other at their VTEPs. The way to the cluster store is another one.</summary>
 internal sealed class MachineNetwork
 {
-    public const int MtuBytes = 1500;
+    public const int MtuBytes = 1500, VxlanBytes = 50;
 
     private readonly List<SimulatedMachine> _machines = [];
     private readonly HashSet<SimulatedMachine> _unplugged = [];

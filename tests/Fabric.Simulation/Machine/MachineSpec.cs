@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Messages;
-using Fabric.Node.Options;
+using Fabric.TestSetup;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -32,7 +33,7 @@ internal sealed record MachineSpec
 
     public int SnapshotEvery { get; init; } = HostOptions.DefaultSnapshotEvery;
 
-    public NodeOptions Options { get; init; } = new()
+    public NodeOptions Options { get; init; } = new NodeOptions
     {
         NodeName = new NodeName("node-a"),
         StateDir = "/state",
@@ -73,5 +74,5 @@ internal sealed record MachineSpec
         StartupTaint = null,
         BridgeResources = null, Installation = null,
         LogLevel = LogLevel.Information,
-    };
+    }.WithFeatures();
 }

@@ -1,5 +1,5 @@
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Simulation;
 

@@ -124,6 +124,14 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         return _state.Links.GetValueOrDefault(name.Value)?.Seen?.MtuBytes;
     }
 
+    public async Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken)
+    {
+        await StepAsync("set an MTU", machine.Faults.KernelFails);
+        if (_state.Links.GetValueOrDefault(request.HostInterface.Value) is { Seen: { } seen } link && seen.MtuBytes == formerBytes)
+            link.Seen = seen with { MtuBytes = request.MtuBytes };
+        return true;
+    }
+
     public async Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken)
     {
         await StepAsync("list links", machine.Faults.KernelFails);

@@ -4,7 +4,6 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Simulation;
 
@@ -52,16 +51,6 @@ internal sealed class SimulatedMachine
     /// <summary>How the agent treats the cluster's streams, from its next start on.</summary>
     public StreamRules Streams { get; set; } = StreamRules.Default;
 
-    /// <summary>A change counts from the agent's next start on.</summary>
-    public RoutingMode RoutingMode { get; set; }
-
-    /// <summary>A change counts from the agent's next start on.</summary>
-    public EncryptionOptions Encryption { get; set; } = EncryptionOptions.Off;
-
-    public WireGuardState WireGuard => field ??= new WireGuardState(_run, this);
-
-    public SimulatedKeyStore KeyStore { get; private set; } = new();
-
     public MemoryJournal Disk { get; private set; } = new();
 
     /// <summary>The journal of Services. A power cut loses nothing of it.</summary>
@@ -72,6 +61,11 @@ internal sealed class SimulatedMachine
     public SwitchState Switch { get; }
 
     public UserBridgeState UserBridges => field ??= new UserBridgeState(Kernel);
+
+    public MachineFeature[] Features => field ??= MachineFeature.AllOf(_run, this);
+
+    public T Feature<T>()
+        where T : MachineFeature => Features.OfType<T>().Single();
 
     /// <summary>What the Kubernetes API says of every pod.</summary>
     public FakeAnnotations Annotations { get; } = new();
@@ -206,7 +200,8 @@ internal sealed class SimulatedMachine
         Switch.Stop();
         Switch.Connections.Clear();
         Kernel.Reboot(_foreign);
-        WireGuard.Reboot();
+        foreach (var feature in Features)
+            feature.Reboot();
         LoseWrites(lostWrites);
         _boots++;
         IsBootConfirmed = false;
@@ -226,7 +221,8 @@ internal sealed class SimulatedMachine
         Uid = $"uid-{Spec.Name}-{_boots}";
         _written.Clear();
         _incarnation = 0;
-        KeyStore = new SimulatedKeyStore();
+        foreach (var feature in Features)
+            feature.LoseFiles();
         ServicesDisk = new MemoryJournal();
         Disk = new MemoryJournal();
         Ledger = NewLedger();

@@ -1,21 +1,18 @@
 using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Reconcile;
-using Fabric.Datapath.Routing;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 using Fabric.Node.Addresses;
 using Fabric.Node.Agent;
-using Fabric.Node.Cluster;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 using Fabric.Node.Compatibility.OvsCni;
-using Fabric.Node.Encryption;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Fabric.Node.Services;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -156,12 +153,12 @@ internal sealed class SimulatedNode : ICniExecutor
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
             .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
-            .AddSingleton<IDirectNetwork>(new SimulatedDirectNetwork(_run, Process, _machine))
-            .AddSingleton<IWireGuard>(new SimulatedWireGuard(_run, Process, _machine.WireGuard)).AddSingleton<IKeyStore>(_machine.KeyStore)
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
                 new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
                 s.GetRequiredService<EntityHost>(), fold.Clock, token));
+        foreach (var feature in _machine.Features)
+            feature.AddDrivers(services, Process);
         _machine.Spec.Kubernetes?.Invoke(Process, services);
     }
 
@@ -205,11 +202,9 @@ internal sealed class SimulatedNode : ICniExecutor
     private NodeParameters Parameters()
     {
         var vtep = IpAddress.Parse(_machine.Spec.Vtep);
-        var options = _machine.Spec.Options with
-        {
-            NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep], RoutingMode = _machine.RoutingMode, Encryption = _machine.Encryption,
-        };
-        return new NodeParameters(options, _machine.Uid, [vtep], MachineNetwork.MtuBytes - options.OverheadBytes, _machine.BootId, "1.0.0")
+        var options = _machine.Features.Aggregate(_machine.Spec.Options with { NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep] },
+            (configured, feature) => feature.Configure(configured));
+        return new NodeParameters(options, _machine.Uid, [vtep], new PodMtu(options, [vtep]).InTunnel(MachineNetwork.MtuBytes), _machine.BootId, "1.0.0")
         {
             Streams = _machine.Streams,
             SnapshotEvery = _machine.Spec.SnapshotEvery,

@@ -37,7 +37,7 @@ internal sealed class SimulatedSwitch : ISwitch
         ? []
         : [.. _state.Rows.Values.Where(r => r.IsForeign).Select(r => r.Name)];
 
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     public string? BridgeFault => IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
 

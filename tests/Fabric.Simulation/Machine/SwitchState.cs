@@ -33,7 +33,7 @@ internal sealed class SwitchState
     public SortedDictionary<uint, Meter> Meters { get; } = [];
 
     /// <summary>The watched paths and what BFD says of them; nobody is at the other end here.</summary>
-    public ImmutableSortedDictionary<NodeName, PeerPath> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, PeerPath>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     /// <summary>Whose connections the switch remembers, by zone and address: the index of the pod's link.</summary>
     public SortedDictionary<string, int> Connections { get; } = new(StringComparer.Ordinal);
@@ -162,7 +162,7 @@ internal sealed class SwitchState
         const int mostRemoved = 2;
         var gone = Paths.Keys.Except(paths.Select(p => p.Peer)).ToArray();
         Paths = Paths.RemoveRange(gone.Take(mostRemoved))
-            .SetItems(paths.Select(p => KeyValuePair.Create(p.Peer, new PeerPath(p.Peer, "down", null))));
+            .SetItems(paths.Select(p => KeyValuePair.Create(p.Peer, new BfdStatus(p.Peer, "down", null))));
         return gone.Length <= mostRemoved;
     }
 

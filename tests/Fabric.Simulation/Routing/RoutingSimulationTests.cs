@@ -1,4 +1,5 @@
 using Fabric.Messages;
+using Fabric.Routing;
 
 namespace Fabric.Simulation;
 
@@ -78,7 +79,7 @@ public sealed class RoutingSimulationTests
     private static string? FindDifference(SimulatedMachine machine)
     {
         var isRouted = machine.RoutingMode != RoutingMode.Tunnel;
-        var mtu = isRouted ? MachineNetwork.MtuBytes : MachineNetwork.MtuBytes - machine.Spec.Options.OverheadBytes;
+        var mtu = isRouted ? MachineNetwork.MtuBytes : MachineNetwork.MtuBytes - MachineNetwork.VxlanBytes;
         return machine.Kernel.AcceptsDirectPackets != isRouted ? $"the host of {machine.Spec.Name} is not set up for {machine.RoutingMode}"
             : machine.Kernel.Links.Values.Where(link => !link.IsForeign && link.Seen.MtuBytes != mtu)
                 .Select(link => $"a pod on {machine.Spec.Name} has MTU {link.Seen.MtuBytes}, not {mtu}").FirstOrDefault();

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Routing;
 using Fabric.Messages;
+using Fabric.Routing.Agent;
 
 namespace Fabric.Simulation;
 
@@ -23,14 +23,6 @@ internal sealed class SimulatedDirectNetwork(SimulationRun run, SimulatedProcess
             return true;
         await Task.Delay(timeout, process.Time, cancellationToken);
         return false;
-    }
-
-    public async Task<bool> ResizeAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken)
-    {
-        await StepAsync(cancellationToken);
-        if (machine.Kernel.Links.GetValueOrDefault(request.HostInterface.Value) is { } link && link.Seen.MtuBytes == formerBytes)
-            link.Seen = link.Seen with { MtuBytes = request.MtuBytes };
-        return true;
     }
 
     private Task StepAsync(CancellationToken cancellationToken) => Task.Delay(run.Random.UpTo(TimeSpan.FromMilliseconds(5)), process.Time, cancellationToken);

@@ -1,4 +1,5 @@
 using Fabric.Cli;
+using Fabric.CommandLine;
 using Fabric.History;
 
 namespace Fabric.Ui.Tests.Journals;

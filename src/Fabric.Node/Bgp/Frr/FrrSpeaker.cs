@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using Fabric.Agent.Base;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Bgp.Frr;
 

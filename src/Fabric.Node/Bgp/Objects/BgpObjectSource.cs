@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Bgp.Objects;
 

@@ -1,9 +1,9 @@
 using System.Text.Json;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Bgp.Objects;
 

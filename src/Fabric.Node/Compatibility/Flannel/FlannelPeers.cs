@@ -1,10 +1,10 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Linux.Route;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.Flannel;
 

@@ -1,4 +1,4 @@
-using Fabric.Node.CniSpec;
+using Fabric.Agent.CniSpec;
 
 namespace Fabric.Node.Compatibility.KVSwitch;
 

@@ -1,5 +1,5 @@
-using Fabric.Node.Base;
-using Fabric.Node.CniSpec;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniSpec;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Compatibility.KVSwitch;

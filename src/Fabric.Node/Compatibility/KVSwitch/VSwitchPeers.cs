@@ -1,11 +1,11 @@
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.KVSwitch;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Agent.Options;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.KVSwitch;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Fabric.Agent.Base;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Compatibility.KVSwitch;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.Linen;
 

@@ -1,7 +1,7 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
-using Fabric.Node.Base;
-using Fabric.Node.CniServer;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Compatibility.Linen;

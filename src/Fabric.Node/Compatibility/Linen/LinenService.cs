@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -7,9 +10,6 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.Base;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.Linen;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -8,7 +9,6 @@ using Fabric.Entities;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Compatibility.Ovn4nfv;
 

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.CniServer;
-using Fabric.Node.Kubernetes;
 using Fabric.Policy;
 
 namespace Fabric.Node.Compatibility.Ovn4nfv;

@@ -1,12 +1,12 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Linux;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Compatibility.Ovn4nfv;

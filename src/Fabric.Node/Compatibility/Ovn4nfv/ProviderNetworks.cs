@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
@@ -7,8 +9,6 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Kubernetes;
 
 namespace Fabric.Node.Compatibility.Ovn4nfv;
 

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Fabric.Agent.Options;
 using Fabric.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

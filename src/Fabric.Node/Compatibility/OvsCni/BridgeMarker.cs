@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

@@ -1,9 +1,9 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
-using Fabric.Node.Base;
-using Fabric.Node.Kubernetes;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

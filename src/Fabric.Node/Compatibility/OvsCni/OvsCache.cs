@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.Base;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

@@ -1,9 +1,10 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Node.Base;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
-using Fabric.Node.Options;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -31,7 +32,7 @@ internal static class OvsCniFeature
         .AddPart<UserPortPolicies>();
 
     /// <summary>The cache files and the marker's resources. The kubelet creates the cache's folder for the DaemonSet, even if ovs-cni never ran.</summary>
-    public static FeatureCleanup Cleanup(RawOptions raw) => new()
+    public static HostCleanup Cleanup(RawOptions raw) => new()
     {
         PortRemovedAsync = new OvsCache(OvsCache.Folder, new AgentLog(NullLogger.Instance)).DeleteAsync,
         Folders = [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!],

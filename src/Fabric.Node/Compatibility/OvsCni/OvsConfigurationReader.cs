@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

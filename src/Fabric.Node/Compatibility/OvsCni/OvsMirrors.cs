@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Agent.CniSpec;
 using Fabric.Messages.Cni;
-using Fabric.Node.CniSpec;
 using Fabric.Ovs.Ovsdb;
 
 namespace Fabric.Node.Compatibility.OvsCni;

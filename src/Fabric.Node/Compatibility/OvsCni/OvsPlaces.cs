@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
-using Fabric.Node.CniServer;
-using Fabric.Node.CniSpec;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

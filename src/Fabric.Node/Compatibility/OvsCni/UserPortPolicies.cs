@@ -1,11 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
 
 namespace Fabric.Node.Compatibility.OvsCni;
 

@@ -3,13 +3,13 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Kubernetes;
 using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Node.Services.Health;

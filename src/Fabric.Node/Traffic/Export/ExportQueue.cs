@@ -1,7 +1,7 @@
 using System.Threading.Channels;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
 namespace Fabric.Node.Traffic.Export;
 

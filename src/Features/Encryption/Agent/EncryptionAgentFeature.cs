@@ -1,19 +1,32 @@
-using Fabric.Cluster.Encryption;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Datapath.Encryption;
+using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
+using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
-internal static class EncryptionFeature
+/// <summary>Encrypts the tunnels between nodes. A node with encryption off needs it too: to stop encrypting, and to follow the cluster's MTU.</summary>
+public sealed class EncryptionAgentFeature : AgentFeature
 {
-    /// <summary>Encrypts the tunnels between nodes. A node with encryption off needs it too: to stop encrypting, and to follow the cluster's MTU.</summary>
-    public static IServiceCollection AddEncryption(this IServiceCollection services) => services
+    public override IEnumerable<OptionSpec> Options => EncryptionOptions.Specs;
+
+    public override CauseRule Causes => PlaintextFlows.Causes;
+
+    public static IContribution[] ForAgent() => [.. EncryptionFeature.ForJournals(), new EncryptionAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(EncryptionOptions.Read(values));
+
+    public override void CheckOptions(NodeOptions options, OptionValues values) => options.Encryption.Check(options, values);
+
+    public override IFlowSource NewFlowSource(NodeOptions options) => new PlaintextFlows(options.Encryption.Mode == EncryptionMode.Strict);
+
+    public override void AddServices(IServiceCollection services, NodeOptions options) => services
         .AddClusterStream(ClusterKeys.Stream)
         .AddSingletonController((_, term) => new ClusterKeysController(term))
         .AddSingleton<SessionWatch>().AddSingleton<FirewallWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
@@ -21,8 +34,7 @@ internal static class EncryptionFeature
         .AddSingleton<EncryptionStatus>().AddFacts<EncryptionStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<EncryptionStatus>());
 
-    /// <summary>This machine's WireGuard and key file, and the admin route.</summary>
-    public static IServiceCollection AddWireGuard(this IServiceCollection services) => services
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
         .AddSingleton<IWireGuard>(s =>
         {
             var node = s.GetRequiredService<NodeParameters>();
@@ -32,6 +44,15 @@ internal static class EncryptionFeature
             new KeyFile(s.GetRequiredService<StateDirectory>().Path, s.GetRequiredService<NodeParameters>().NodeUid, s.GetRequiredService<AgentLog>().Warn))
         .AddSingleton<IAdminRoutes, KeyRotationRoute>();
 
-    public static WireGuardSettings SettingsOf(NodeParameters node) =>
-        new(node.Options.OverlayPort, node.Vteps, node.Options.Encryption.Port, node.MtuBytes + node.Options.OverheadBytes);
+    public override HostRequirements RequirementsOf(NodeOptions options) => new()
+    {
+        KernelModules = options.Encryption.IsOn ? ["wireguard"] : [],
+        UdpPorts = [(new WireGuardPorts(), options.Encryption.IsOn ? [.. Enumerable.Range(options.Encryption.Port, WireGuardLayout.DeviceCount)] : null)],
+    };
+
+    public override HostCleanup CleanupOf(RawOptions options) =>
+        new() { Tables = [EncryptionTable.Name], LinkGroups = [WireGuardLayout.Group], RemoveRoutes = WireGuardRoutes.Remove };
+
+    internal static WireGuardSettings SettingsOf(NodeParameters node) =>
+        new(node.Options.OverlayPort, node.Vteps, node.Options.Encryption.Port, node.Mtu.TunnelPacketBytes(node.MtuBytes));
 }

@@ -1,17 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cluster.Encryption;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Keeps the kernel's WireGuard as the options, the cluster's keys and the handshakes ask for.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>

@@ -1,11 +1,10 @@
 using Fabric.Actors;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Writes the evidence for <c>fabric encryption report</c>. The journal never claims more protection than the kernel gives.</summary>
 /// <remarks>Lives on the event loop. The methods return why they could not write, or null.</remarks>

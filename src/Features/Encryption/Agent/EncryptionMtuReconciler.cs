@@ -1,25 +1,21 @@
 using Fabric.Actors;
-using Fabric.Cluster.Encryption;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Mtu;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
-using Fabric.Node.Routing;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Leaves room for WireGuard in the MTU of the gateway and the pods, from when the leader says so. Until then WireGuard fragments.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold, IEntityHost host, ClusterLink cluster,
     StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, AgentLog log) : IAgentPart
 {
-    private const int MinIpv6MtuBytes = 1280;
-
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), WriteTimeout = TimeSpan.FromSeconds(10);
 
     private readonly AsyncSignal _wake = new();
@@ -36,18 +32,15 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
             _wake.Set();
     }
 
-    /// <summary>The bridge and the bytes to reserve, if it reserves others. An MTU that the options name already fits.</summary>
+    /// <summary>The bridge and the bytes to reserve, if it reserves others.</summary>
     private (BridgeEvent.BridgeConfigured Bridge, int Bytes)? Due()
     {
         if (published.State is not { } state || fold.State.Bridge.Configured is not { } bridge)
             return null;
-        var overlay = node.Options.OverheadBytes;
-        var fitting = WireGuardLayout.MaxPayloadBytes(node.MtuBytes + overlay, node.Vteps) - overlay;
-        var bytes = !state.IsMtuReduced || node.Options.MtuBytes is not null ? 0
-            : Math.Max(0, node.MtuBytes - (bridge.PodCidrs.Any(cidr => cidr.IsV6) ? Math.Max(fitting, MinIpv6MtuBytes) : fitting));
+        var bytes = state.IsMtuReduced ? node.Mtu.ReserveFor(node.Options.Encryption, node.MtuBytes, bridge.PodCidrs.Any(cidr => cidr.IsV6)) : 0;
         // A node that returns from direct routing changes its pods' MTU for that first.
-        var isReturning = node.Options.RoutingMode == RoutingMode.Tunnel && bridge.DirectMtuBytes is not null;
-        return bytes == bridge.EncryptionOverheadBytes || isReturning ? null : (bridge, bytes);
+        var isReturning = !node.Options.RoutesDirectly && bridge.DirectMtuBytes is not null;
+        return bytes == bridge.ReservedBytes || isReturning ? null : (bridge, bytes);
     }
 
     private async Task FollowAsync(CancellationToken cancellationToken)
@@ -77,10 +70,10 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
     /// <summary>The bridge's event comes after the pods, so that a restarted agent finishes the change.</summary>
     private async Task ChangeAsync(BridgeEvent.BridgeConfigured bridge, int bytes, CancellationToken cancellationToken)
     {
-        var (from, to) = (bridge.MtuBytes, bridge.MtuBytes + bridge.EncryptionOverheadBytes - bytes);
+        var (from, to) = (bridge.MtuBytes, bridge.MtuBytes + bridge.ReservedBytes - bytes);
         var context = new AskContext(CorrelationId.None, WriteTimeout, published.CauseOf());
         if (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken)
-            || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetEncryptionOverhead(bytes), context) is not AskResult.Replied)
+            || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveBytes(bytes), context) is not AskResult.Replied)
             return;
         log.Info($"the pods' MTU is {to} now, {(bytes > 0 ? "with" : "without")} room for WireGuard");
         // An ADD that had begun before still has the previous MTU.

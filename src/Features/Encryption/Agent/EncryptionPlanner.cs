@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Cluster.Encryption;
-using Fabric.Datapath.Encryption;
-using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Decides which peers' keys a node accepts, and with which keys it sends to each.</summary>
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>

@@ -1,17 +1,16 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Encryption;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Encryption in <c>fabric status</c> and <c>fabric mesh</c>, in the node's NodeNetwork, and in the metrics.</summary>
 internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, SessionWatch sessions,
     FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal) : IFactSource, IMetricSource
 {
-    private const string Condition = "Encrypted";
+    private const string Condition = EncryptionFeature.Condition;
 
     private static readonly TimeSpan OverdueAfter = 3 * WireGuardLayout.MaxHandshakeInterval;
 
@@ -75,14 +74,12 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
     }
 
     private static Func<PeerEntry, PeerEntry> WithLiveState(EncryptionState state, WireGuardStatus status, ImmutableSortedSet<NodeName> misrouted) => entry =>
-        entry.Encryption is not { } encryption || state.UsedOrNewestSession(entry.Peer) is not { } session ? entry : entry with
-        {
-            Encryption = encryption with
+        entry.Encryption is not { } encryption || state.UsedOrNewestSession(entry.Peer) is not { } session ? entry : EncryptionInMesh.OfPeer.AddTo(entry,
+            encryption with
             {
                 Statistics = status.Sessions.GetValueOrDefault(session),
                 Protection = misrouted.Contains(entry.Peer) ? PeerProtection.Dropped : encryption.Protection,
-            },
-        };
+            });
 
     private static string? ExplainKeyless(EncryptionState state, NodeState node) =>
         NodeList.Describe(node.Tunnels.Keys.Where(peer => !state.ByPeer.ContainsKey(peer))) is { } peers

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Encryption;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Notices when the host's firewall drops all tunnel packets of a WireGuard device.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,12 +1,8 @@
-using Fabric.Cluster.Encryption;
-using Fabric.Datapath.Encryption;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
-using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Decides the mode that is in effect. It lags behind the option for as long as the change would cut running pods off.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 internal static class NodeList
 {

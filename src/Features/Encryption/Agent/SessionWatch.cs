@@ -1,7 +1,4 @@
-using Fabric.Datapath.Encryption;
-using Fabric.Messages;
-
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Notes when each session's last handshake changes. The kernel's own times are of the wall clock, which may jump.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,11 +1,13 @@
 using System.CommandLine;
-using Fabric.History;
-using Fabric.Messages;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 
-namespace Fabric.Cli;
+namespace Fabric.Encryption;
 
 /// <summary><c>fabric encryption rotate|report</c></summary>
-internal sealed class EncryptionCommand(CommonOptions common, OperationCommands operations, Action<Command, string[]> examples)
+internal sealed class EncryptionCommand(CommandTree tree)
 {
     private readonly HistoryOptions _history = new()
     {
@@ -28,7 +30,7 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
         {
             Rotate(), Report(),
         };
-        examples(command, ["fabric encryption rotate --all", "fabric encryption report --since 7d"]);
+        tree.SetExamples(command, ["fabric encryption rotate --all", "fabric encryption report --since 7d"]);
         return command;
     }
 
@@ -36,7 +38,7 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
     {
         var node = new Argument<string?>("NAME") { Description = "The node's name, as in fabric members", Arity = ArgumentArity.ZeroOrOne };
         var all = new Option<bool>("--all") { Description = "Rotate the keys of all nodes" };
-        var rotate = operations.Make("rotate", "Replaces a node's WireGuard key. No packet is lost.", AdminPaths.RotateKeys,
+        var rotate = OperationCommand.Make(tree, "rotate", "Replaces a node's WireGuard key. No packet is lost.", EncryptionFeature.RotatePath,
             parsed => parsed.GetValue(node) is null != parsed.GetValue(all)
                 ? throw new CommandException(ExitCode.Usage, "name either a node or --all")
                 : [("node", parsed.GetValue(node)), ("all", parsed.GetValue(all) ? "true" : null)],
@@ -55,7 +57,7 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
             _since, _until, _history.Journals,
         };
         report.SetAction(ReportAsync);
-        examples(report, ["fabric encryption report", "fabric encryption report --since 2026-05-01 --until 2026-05-04 -o json",
+        tree.SetExamples(report, ["fabric encryption report", "fabric encryption report --since 2026-05-01 --until 2026-05-04 -o json",
             "fabric encryption report --until 1h --journal node-a.db --journal node-b.db"]);
         return report;
     }
@@ -77,8 +79,8 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
                 ? throw new CommandException(ExitCode.Usage, $"{history.Path} is a second journal of {next.Node}: give one for each node") : next);
         }
         var report = EncryptionReport.Of(evidence, from, to);
-        await Answer.WriteAsync(common, parsed, report, json => json.EncryptionReport,
-            (r, output) => EncryptionView.Write(r, parsed.GetValue(common.Verbose), now, output));
+        await Answer.WriteAsync(tree.Common, parsed, report, () => EncryptionAnswerJson.Default.EncryptionReport,
+            (r, output) => EncryptionView.Write(r, parsed.GetValue(tree.Common.Verbose), now, output));
         return report.IsComplete ? ExitCode.Ok : ExitCode.Wrong;
     }
 
@@ -86,7 +88,7 @@ internal sealed class EncryptionCommand(CommonOptions common, OperationCommands 
     {
         if (hasFiles || FetchedJournals.AreIn(parsed))
             return await _history.FindAsync(parsed, since, cancellationToken);
-        using var agent = common.Connect(parsed);
+        using var agent = tree.Common.Connect(parsed);
         return await FetchedJournals.FetchAsync(agent, await NodeQuestion.NodesAsync(agent, cancellationToken), since, cancellationToken);
     }
 

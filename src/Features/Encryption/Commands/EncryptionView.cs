@@ -1,30 +1,14 @@
-using Fabric.History;
+using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Encryption;
 
-/// <summary>Encryption for people: its part of <c>fabric mesh</c>, and <c>fabric encryption report</c>.</summary>
+/// <summary>What <c>fabric encryption report</c> prints.</summary>
 internal static class EncryptionView
 {
     private const int MaxRows = 40;
 
     private const int ShortKeyLength = 8;
-
-    public static void Write(MeshAnswer mesh, TextWriter output)
-    {
-        if (mesh.Encryption is not { } own)
-            return;
-        output.Write($"\nencryption: {Names.Of(own.Mode)}, {(own.Keys.IsEmpty ? "no key" : $"public key {string.Join(" and ", own.Keys)}")}\n");
-        var table = new Table("PEER", "PACKETS", "PUBLIC KEY", "HANDSHAKE", "RECEIVED", "SENT");
-        foreach (var (peer, encryption) in mesh.Peers.Select(p => (p.Peer, p.Encryption!)))
-        {
-            string?[] session = encryption.Statistics is not { } s ? [null, null, null]
-                : [s.LastHandshake is { } at ? Words.Time(at, mesh.At) : "never", Words.Bytes(s.ReceivedBytes), Words.Bytes(s.SentBytes)];
-            table.Add([peer.Value, Names.Of(encryption.Protection), encryption.PublicKey?.ToString(), .. session]);
-        }
-        if (!mesh.Peers.IsEmpty)
-            table.Write(output);
-    }
 
     public static void Write(EncryptionReport report, bool isVerbose, DateTimeOffset now, TextWriter output)
     {

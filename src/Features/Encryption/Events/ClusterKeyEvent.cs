@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Encryption;
 
 /// <summary>The stream <c>encryption/CLUSTER</c>: the nodes' public keys.</summary>
 public abstract record ClusterKeyEvent : IEvent

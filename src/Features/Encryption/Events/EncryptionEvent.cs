@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Encryption;
 
 /// <summary>What this node's kernel encrypts and refuses. No event has a private key.</summary>
 /// <remarks>They are evidence: more protection is journalled after the kernel has it, and less protection before.</remarks>
@@ -17,8 +18,6 @@ public abstract record EncryptionEvent : FeatureEvent
 public sealed record EncryptionChanged(
     EncryptionMode Mode, ImmutableArray<WireGuardKey> Keys, ImmutableArray<EncryptionPeer> Peers, ImmutableArray<NodeName> RemovedPeers) : EncryptionEvent
 {
-    public const string Manifest = "encryption-changed/1";
-
     /// <summary>When the kernel began to refuse plaintext, if strict mode begins with this event.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? StrictSince { get; init; }
@@ -33,8 +32,6 @@ public sealed record EncryptionChanged(
 /// <param name="AffectedPeers">Empty: all.</param>
 public sealed record EncryptionInterrupted(string Finding, DateTimeOffset Since, ImmutableArray<NodeName> AffectedPeers) : EncryptionEvent
 {
-    public const string Manifest = "encryption-interrupted/1";
-
     public override string Summarize() => $"{Finding}{(AffectedPeers.IsEmpty ? "" : $" for {Some(AffectedPeers, ", ")}")}";
 }
 

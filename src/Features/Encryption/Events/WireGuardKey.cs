@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Encryption;
 
 /// <summary>A Curve25519 public key, in Base64 as <c>wg</c> prints it.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<PublicKey>))]

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Encryption;
 
 /// <summary>This node's encryption in <see cref="MeshAnswer"/>.</summary>
 /// <param name="Keys">Its public keys, the newest last.</param>
@@ -30,3 +31,9 @@ public enum PeerProtection
     [JsonStringEnumMemberName("dropped")]
     Dropped,
 }
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(NodeEncryption))]
+[JsonSerializable(typeof(PeerEncryption))]
+[JsonSerializable(typeof(EncryptionReport))]
+internal sealed partial class EncryptionAnswerJson : JsonSerializerContext;

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Encryption;
 
 /// <summary>What one node's journal proves about its traffic with each peer during a period.</summary>
 public sealed class EncryptionEvidence
@@ -81,7 +82,7 @@ public sealed class EncryptionEvidence
         var events = new List<RecordedEvent>();
         PersistenceId[] streams =
         [
-            ClusterObserver.Id(EncryptionEvent.Stream(node)), ClusterObserver.Id(RoutingChanged.Stream(node)),
+            ClusterObserver.Id(EncryptionEvent.Stream(node)), .. PeerPath.StreamsOf(node),
             .. await history.StreamsAsync($"{Tunnel.PersistenceKind}/", cancellationToken),
         ];
         foreach (var stream in streams)
@@ -109,8 +110,8 @@ public sealed class EncryptionEvidence
             Note(state, e switch
             {
                 EncryptionChanged change when change.Mode == before.Encryption.Mode => change.Peers.Select(peer => peer.Peer).Concat(change.RemovedPeers),
-                RoutingChanged { RemovedPaths.IsEmpty: true } change => change.Paths.Select(path => path.Peer),
-                EncryptionChanged or RoutingChanged => state.Tunnels.Keys,
+                IPeerPathEvent change => change.AffectedPeers() ?? state.Tunnels.Keys,
+                EncryptionChanged => state.Tunnels.Keys,
                 TunnelEvent.TunnelOpened opened => [opened.Peer],
                 TunnelEvent.TunnelClosed closed => [closed.Peer],
                 _ => [],
@@ -123,7 +124,7 @@ public sealed class EncryptionEvidence
         foreach (var peer in peers)
         {
             var (isStrict, tunnel) = (state.Encryption.Mode == EncryptionMode.Strict, state.Tunnels.GetValueOrDefault(peer));
-            var isDirect = !isStrict && tunnel?.PodCidrs.Any(cidr => state.Routing.IsDirect(peer, cidr)) == true;
+            var isDirect = tunnel?.PodCidrs.Any(cidr => PeerPath.IsDirect(state, peer, cidr)) == true;
             var protection = tunnel is null ? null : new NodeProtection(isStrict, isDirect ? null : state.Encryption.SessionWith(peer));
             if (!_byPeer.TryGetValue(peer, out var steps))
                 _byPeer[peer] = steps = [];

@@ -1,20 +1,18 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
 using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.Encryption;
 
-/// <summary>Encryption in <c>trace</c>, <c>why</c>, <c>diff</c> and <c>mesh</c>.</summary>
+/// <summary>Encryption in <c>trace</c>, <c>why</c> and <c>diff</c>.</summary>
 internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
 {
-    public FlowKind Kind => FlowKind.Encryption;
+    private static readonly PeerPath s_encrypted = new("the encrypted tunnel", IsTunneled: true);
 
-    public static NodeEncryption? OfNode(EncryptionState state) => state.IsInUse ? new(state.Mode, [.. state.Keys.Select(key => key.PublicKey)]) : null;
-
-    public static PeerEncryption? OfPeer(EncryptionState state, NodeName peer) =>
-        state.IsInUse ? new(state.ProtectionOf(peer), state.UsedOrNewestSession(peer)?.PeerKey, Statistics: null) : null;
+    public FlowKind Kind => EncryptionFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [EncryptionEvent.Stream(node)];
 
@@ -23,16 +21,17 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
 
-    public Packet Arrive(Packet packet, PastNode node, PastNode? sender) =>
-        node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
+    public Packet Arrive(Packet packet, PeerPath path, PastNode node, PastNode? sender) => !path.IsTunneled ? packet
+        : node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
             ? packet.With(OxmField.PktMark, DecryptedMark.Value) : packet.With(OxmField.PktMark, 0);
 
     public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end switch
     {
-        JourneyEnd.LeftFor { Peer: { } peer, IsDirect: false } left => left.Node.State.Encryption.ProtectionOf(peer) switch
+        JourneyEnd.LeftFor { Peer: { } peer, Path.IsTunneled: true } left => left.Node.State.Encryption.ProtectionOf(peer) switch
         {
-            PeerProtection.Encrypted => left with { IsEncrypted = true },
-            PeerProtection.Dropped => new JourneyEnd.Refused(left.Node, $"strict encryption has no WireGuard session with {peer}"),
+            PeerProtection.Encrypted => left with { Path = s_encrypted },
+            PeerProtection.Dropped => new JourneyEnd.Refused(left.Node, $"strict encryption has no WireGuard session with {peer}",
+                "switch encryption on at both nodes: fabric mesh shows which has no key"),
             _ => end,
         },
         JourneyEnd.Dropped { Verdict.Flow: { } flow } dropped when Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == Kind =>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Encryption;
 
 /// <summary>The answer of <c>fabric encryption report</c>: how each pair of nodes protected its pod traffic during a period.</summary>
 /// <param name="Nodes">Those whose journals were read.</param>

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Routing;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>Finds out for each pod CIDR of a peer whether full-size packets get there and back without encapsulation.</summary>
 /// <remarks>The peer's kernel replies, so its agent need not run. Lives on the event loop.</remarks>

@@ -1,15 +1,32 @@
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Routing;
+namespace Fabric.Routing.Agent;
 
-internal static class RoutingFeature
+/// <summary>Reaches peers without encapsulation where that works. A node in the mode tunnel needs it too, to return from another mode.</summary>
+public sealed class RoutingAgentFeature : AgentFeature
 {
-    /// <summary>Reaches peers without encapsulation where that works. A node in the mode tunnel needs it too, to return from another mode.</summary>
-    public static IServiceCollection AddDirectRouting(this IServiceCollection services) => services
-        .AddSingleton<PathProber>().AddSingleton<PodMtuReconciler>()
+    public override IEnumerable<OptionSpec> Options => RoutingOptions.Specs;
+
+    public override CauseRule Causes => RoutingPlan.Causes;
+
+    public static IContribution[] ForAgent() => [.. RoutingFeature.ForJournals(), new RoutingAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.WithRoutingMode(RoutingOptions.Read(values));
+
+    public override IFlowSource NewFlowSource(NodeOptions options) => new RoutingPlan();
+
+    public override HostFeature NewHostSetup(NodeOptions options) => RoutingHostSetup.Feature();
+
+    public override void AddServices(IServiceCollection services, NodeOptions options) => services
+        .AddSingleton<PathProber>()
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
@@ -17,4 +34,8 @@ internal static class RoutingFeature
         })
         .AddSingleton<RoutingStatus>().AddFacts<RoutingStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<RoutingStatus>());
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>();
+
+    public override HostCleanup CleanupOf(RawOptions options) => new() { Tables = [DirectIngress.Table], RemoveRoutes = DirectRoutes.Remove };
 }

@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Mtu;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>Takes the node to the routing mode of its options, and keeps the journal's paths equal to what the probes find.</summary>
 /// <remarks>
@@ -58,7 +59,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
 
     private async Task<string?> RouteDirectlyAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
-        var mtu = node.Options.MtuBytes ?? node.MtuBytes + node.Options.OverheadBytes;
+        var mtu = node.Mtu.Direct(node.MtuBytes);
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenSetAsync(cancellationToken);

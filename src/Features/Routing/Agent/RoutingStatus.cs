@@ -1,14 +1,13 @@
-using Fabric.Entities;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Messages;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>Direct routing in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
 internal sealed class RoutingStatus(NodeOptions options, RoutingController controller) : IFactSource, IMetricSource
 {
-    private const string Condition = "DirectRouting";
+    private const string Condition = RoutingFeature.Condition;
 
     public NodeFacts AddTo(NodeFacts facts)
     {

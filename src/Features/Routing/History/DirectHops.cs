@@ -1,24 +1,24 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.Routing;
 
 /// <summary>The hop of a trace on which hosts and underlay route a packet from one bridge to another.</summary>
-internal static class DirectHops
+internal sealed class DirectHops : ITraceStep
 {
-    /// <returns>Null if the packet at the gateway port is for the host itself.</returns>
-    public static JourneyEnd.LeftFor? Departure(Packet packet, PastNode node)
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends)
     {
-        if ((ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
-            return null;
+        if (end is not JourneyEnd.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
+            return end;
         var target = Headers.TargetOf(packet);
         return node.State.Tunnels.Values.FirstOrDefault(t => t.PodCidrs.Any(cidr => cidr.Contains(target))) is { } peer
-            ? new JourneyEnd.LeftFor(node, peer.Peer, peer.Vteps[0]) { IsDirect = true }
-            : null;
+            ? new JourneyEnd.LeftFor(node, peer.Peer, peer.Vteps[0]) { Path = PeerPath.Direct }
+            : end;
     }
 
-    /// <summary>The packet as a node's host hands it to the bridge.</summary>
-    public static Packet Arrival(Packet packet, PastNode node) => packet
-        .With(OxmField.InPort, node.Bridge!.GatewayOfPort.Value).With(OxmField.EthSrc, RoutingMacs.Direct.Bits).With(OxmField.EthDst, VirtualMac.Value.Bits);
+    public Packet Arrive(Packet packet, PeerPath path, PastNode node, PastNode? sender) =>
+        path.IsTunneled ? packet : packet.With(OxmField.EthSrc, RoutingMacs.Direct.Bits).With(OxmField.EthDst, VirtualMac.Value.Bits);
 }

@@ -1,12 +1,13 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Routing;
 
 /// <summary>Direct routing in <c>why</c> and <c>diff</c>.</summary>
 internal sealed class RoutingHistory : IFlowOwner, IDiffSource
 {
-    public FlowKind Kind => FlowKind.Routing;
+    public FlowKind Kind => RoutingFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [RoutingChanged.Stream(node)];
 

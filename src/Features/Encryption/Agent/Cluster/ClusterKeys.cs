@@ -3,10 +3,11 @@ using System.Diagnostics;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
-using static Fabric.Messages.ClusterKeyEvent;
+using static Fabric.Encryption.ClusterKeyEvent;
 
-namespace Fabric.Cluster.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The nodes' public WireGuard keys. No key belongs to two nodes.</summary>
 /// <remarks>Each node publishes its own. The leader withdraws those of removed nodes, and decides when the pods' MTU changes.</remarks>

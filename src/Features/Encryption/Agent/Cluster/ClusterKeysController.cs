@@ -1,4 +1,6 @@
-namespace Fabric.Cluster.Encryption;
+using Fabric.Cluster;
+
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Withdraws the keys of removed nodes, and changes the pods' MTU when all nodes have keys, or none has.</summary>
 public sealed class ClusterKeysController(SingletonTerm term) : ISingletonController

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The nftables table with the chains of <see cref="PlaintextFilter"/> and <see cref="FirewallCounters"/>.</summary>
 internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable

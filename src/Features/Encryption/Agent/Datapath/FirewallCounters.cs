@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Counts the tunnel packets of the WireGuard devices before and after the host's firewall.</summary>
 /// <remarks>Handshakes use the underlay's interface, so they succeed even if the firewall drops everything on these devices.</remarks>

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The kernel's WireGuard devices, the routes that lead tunnel packets into them, and the rules of strict mode.</summary>
-/// <remarks>Used from the event loop, one call at a time; calls complete on it. Failures are <see cref="Drivers.KernelException"/>.</remarks>
+/// <remarks>Used from the event loop, one call at a time; calls complete on it. Failures are <see cref="KernelException"/>.</remarks>
 public interface IWireGuard
 {
     /// <summary>Creates a key with its devices. The kernel derives the public key, and so proves that it can use it.</summary>

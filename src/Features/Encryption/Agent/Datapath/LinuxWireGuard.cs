@@ -6,7 +6,7 @@ using Fabric.Linux;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <inheritdoc cref="IWireGuard"/>
 public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, TimeProvider time) : IWireGuard, IDisposable

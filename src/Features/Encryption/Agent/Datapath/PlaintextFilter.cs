@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The nftables chains that keep pods' plaintext off the underlay.</summary>
 /// <remarks>

@@ -1,12 +1,11 @@
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
-using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>In strict mode the bridge drops other nodes' packets that lack <see cref="DecryptedMark"/>, so losing the nftables rules opens nothing.</summary>
 /// <param name="wantsStrictMode">Whether the options ask for it. The flows then also stay while the agent fails to restore the host's rules.</param>
@@ -39,6 +38,6 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
             from others in new IpBlock(cluster, gateway.PodCidrs.Where(cluster.Contains)).Peers
             select unmarked.From(gateway.Port).From(others.Block);
         return routed.Prepend(unmarked.From(network.TunnelPort))
-            .Select(match => Flow(new Cookie(FlowKind.Encryption, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Plaintext, match));
+            .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Plaintext, match));
     }
 }

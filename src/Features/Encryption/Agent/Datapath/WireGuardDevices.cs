@@ -7,7 +7,7 @@ using Fabric.Linux.Route;
 using Fabric.Linux.WireGuard;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Fabric's WireGuard devices and their peers, during one pass.</summary>
 internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings settings, Sysctl sysctl) : IDisposable

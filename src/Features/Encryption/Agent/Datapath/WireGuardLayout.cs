@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The devices, ports and packet sizes of WireGuard on a node.</summary>
 /// <remarks>

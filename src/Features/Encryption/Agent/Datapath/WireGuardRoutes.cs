@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The routing rule and table that lead this node's tunnel packets into WireGuard.</summary>
 /// <remarks>

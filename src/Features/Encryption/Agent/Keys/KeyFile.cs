@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Fabric.Datapath.Encryption;
-using Fabric.Messages;
-using Fabric.Node.Base;
+using Fabric.Agent.Base;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Keeps this node's private keys across reboots. Failures are <see cref="IOException"/>.</summary>
 internal interface IKeyStore

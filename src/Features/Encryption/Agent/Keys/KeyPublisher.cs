@@ -1,13 +1,11 @@
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Cluster.Encryption;
 using Fabric.Datapath;
-using Fabric.Messages;
-using Fabric.Node.Base;
-using Fabric.Node.Cluster;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Tells the cluster the public keys that this node's kernel accepts.</summary>
 /// <remarks>It runs by itself, so that a slow store delays no change of the kernel. Lives on the event loop.</remarks>

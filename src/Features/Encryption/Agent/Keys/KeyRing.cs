@@ -1,13 +1,10 @@
 using System.Collections.Immutable;
-using Fabric.Cluster.Encryption;
+using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Encryption;
 using Fabric.Datapath.Reconcile;
-using Fabric.Messages;
-using Fabric.Node.Options;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>Creates this node's keys, and deletes each when no peer uses it any more.</summary>
 /// <remarks>

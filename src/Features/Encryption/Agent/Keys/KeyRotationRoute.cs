@@ -1,17 +1,16 @@
 using Fabric.Actors;
-using Fabric.Cluster.Encryption;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Options;
 using Fabric.Messages;
-using Fabric.Node.Cluster;
-using Fabric.Node.Endpoints;
-using Fabric.Node.Options;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Encryption;
+namespace Fabric.Encryption.Agent;
 
 /// <summary>The admin route of <c>fabric encryption rotate</c>.</summary>
 internal sealed class KeyRotationRoute(NodeOptions options, NodeReader reader, ClusterLink cluster, TimeProvider time) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new(AdminPaths.RotateKeys, RotateAsync) { Method = HttpMethods.Post, ChecksParameters = true }];
+    public IEnumerable<AdminRoute> Routes => [new(EncryptionFeature.RotatePath, RotateAsync) { Method = HttpMethods.Post, ChecksParameters = true }];
 
     private async Task RotateAsync(AdminRequest request)
     {

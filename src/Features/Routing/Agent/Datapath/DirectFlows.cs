@@ -4,7 +4,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>The flows for packets between nodes that travel without encapsulation.</summary>
 /// <remarks>
@@ -19,7 +19,7 @@ public static class DirectFlows
     public static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var (gateway, cookie) = (network.Gateway!, new Cookie(FlowKind.Routing, causeSet));
+        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
         yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
         // A probe must test both directions, so a reply through the tunnel does not count.
         foreach (var own in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
@@ -37,7 +37,7 @@ public static class DirectFlows
     public static Flow From(NetworkParameters network, Cidr peerCidr, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(FlowKind.Routing, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Direct,
+        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Direct,
             FromUnderlay(network.Gateway!).From(peerCidr),
             [FlowAction.Load(RegisterLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
@@ -53,7 +53,7 @@ public static class DirectFlows
     private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(FlowKind.Routing, causeSet), PipelineTable.Forward, FlowPriority.Forward.DirectPeer, match.OfNetwork(network),
+        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, FlowPriority.Forward.DirectPeer, match.OfNetwork(network),
             FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Direct.Bits), FlowAction.SetField(OxmField.EthDst, network.Gateway!.Mac.Bits),
             FlowAction.Load(RegisterLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
     }

@@ -4,7 +4,7 @@ using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>The nftables table that takes peers' direct packets from the node's interfaces to the bridge.</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>The routing rules and tables of direct routing.</summary>
 /// <remarks>

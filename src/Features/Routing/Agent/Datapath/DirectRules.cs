@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Fabric.Datapath.Pipeline;
-using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>The rules of the node's table for direct routing.</summary>
 /// <param name="hostMtuBytes">As <see cref="RoutingHostSetup.HostMtuBytes"/>.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>What direct routing needs of the machine, beside flows and the host's setup.</summary>
 /// <remarks>Used from the event loop; calls complete on it. Failures are <see cref="KernelException"/>.</remarks>
@@ -14,8 +14,4 @@ public interface IDirectNetwork
     /// <summary>Sends ICMP echo requests that must not be fragmented from this node's gateway address to a peer's.</summary>
     /// <returns>Whether a reply came in time.</returns>
     Task<bool> ProbeAsync(IpAddress source, IpAddress target, int packetBytes, TimeSpan timeout, CancellationToken cancellationToken);
-
-    /// <summary>Gives both ends of an attachment's veth pair the MTU of its request. An end with an MTU other than <paramref name="formerBytes"/> keeps it.</summary>
-    /// <returns>False if the pod's network namespace can't be opened.</returns>
-    Task<bool> ResizeAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken);
 }

@@ -4,7 +4,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <inheritdoc cref="IDirectNetwork"/>
 public sealed class LinuxDirectNetwork(TimeProvider time) : IDirectNetwork, IDisposable
@@ -42,21 +42,6 @@ public sealed class LinuxDirectNetwork(TimeProvider time) : IDirectNetwork, IDis
             throw new KernelException(RejectionCode.Kernel, "probe", $"no probe can be sent from {source} to {target}: {e.Message}", isTransient: true, e);
         }
     }
-
-    public Task<bool> ResizeAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken) =>
-        KernelCall.RunAsync($"set the MTU of {request.Attachment}", () =>
-        {
-            using var sandbox = LinuxSandbox.Find(request.Sandbox);
-            if (sandbox is null)
-                return false;
-            using RouteNetlink host = RouteNetlink.Open(), pod = RouteNetlink.OpenIn(sandbox);
-            foreach (var (side, name) in new[] { (host, request.HostInterface), (pod, request.Attachment.IfName) })
-            {
-                if (side.FindLink(name.Value) is { } link && link.MtuBytes == formerBytes)
-                    side.ChangeLink(link.Index, new LinkChange { MtuBytes = request.MtuBytes });
-            }
-            return true;
-        }, cancellationToken);
 
     public void Dispose()
     {

@@ -3,7 +3,7 @@ using Fabric.Entities;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>Path MTU discovery for pods whose MTU is larger than the tunnel's.</summary>
 /// <remarks>
@@ -17,7 +17,7 @@ public static class OversizeFlows
     public static IEnumerable<Flow> For(NetworkParameters network, int tunnelMtuBytes, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var (gateway, cookie) = (network.Gateway!, new Cookie(FlowKind.Routing, causeSet));
+        var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
         // Conntrack and policies have seen the whole packet already.
         yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.Refragmented,
             Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),

@@ -4,7 +4,7 @@ using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>Has the host carry direct packets between the gateway device and the underlay.</summary>
 /// <param name="Bridge">Null on a node that only tunnels.</param>
@@ -23,13 +23,12 @@ internal sealed record RoutingHostSetup(
         (object? Routing, object? Tunnels, bool AreAllDirect) seen = default;
         return state =>
         {
-            // Direct packets would enter the bridge before the rules of strict encryption see them.
-            if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge || state.Encryption.Mode == EncryptionMode.Strict)
+            if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge || PeerPath.IsTunnelRequired(state))
                 return s_off;
             if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels))
                 seen = (state.Routing, state.Tunnels, state.Tunnels.Values.All(t => t.PodCidrs.All(cidr => state.Routing.IsDirect(t.Peer, cidr))));
-            var fits = directMtu == bridge.MtuBytes || seen.AreAllDirect && state.Egress.IsEmpty;
-            return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.Services.Scope == ServiceScope.All);
+            var fits = directMtu == bridge.MtuBytes || !PeerPath.IsTunnelUsed(state, seen.AreAllDirect);
+            return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.ProxyScope == ServiceScope.All);
         };
     }
 

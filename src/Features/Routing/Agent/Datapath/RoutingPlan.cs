@@ -6,7 +6,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Reconcile.FlowPlan;
 
-namespace Fabric.Datapath.Routing;
+namespace Fabric.Routing.Agent;
 
 /// <summary>The flows of direct routing: two for each pod CIDR of a peer. A node that only tunnels has none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

@@ -1,0 +1,49 @@
+using Fabric.Agent.Options;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Agent.Features;
+
+/// <summary>What a feature contributes to the agent. It overrides only what it needs.</summary>
+/// <remarks>Flows and host setup follow the node's state and not only the options, so a feature that is off removes what it has left.</remarks>
+public abstract class AgentFeature : IOptionSource
+{
+    public static IReadOnlyList<AgentFeature> All => InstalledFeatures.Of<AgentFeature>();
+
+    public static IEnumerable<CauseRule> AllCauses => All.Select(feature => feature.Causes).OfType<CauseRule>();
+
+    public virtual IEnumerable<OptionSpec> Options => [];
+
+    /// <summary>Which events cause its flows; null if it has none.</summary>
+    public virtual CauseRule? Causes => null;
+
+    public static FlowPlan NewFlowPlan(NodeOptions options) => new(All.Select(feature => feature.NewFlowSource(options)).OfType<IFlowSource>());
+
+    public virtual NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options;
+
+    public virtual void CheckOptions(NodeOptions options, OptionValues values)
+    {
+    }
+
+    public virtual IFlowSource? NewFlowSource(NodeOptions options) => null;
+
+    /// <summary>Its nftables rules, routes and settings.</summary>
+    public virtual HostFeature? NewHostSetup(NodeOptions options) => null;
+
+    /// <summary>Registers the parts that use the machine only through registered services. The simulation runs them too.</summary>
+    public virtual void AddServices(IServiceCollection services, NodeOptions options)
+    {
+    }
+
+    /// <summary>Registers the real drivers, and the parts that open files, sockets or network namespaces themselves.</summary>
+    public virtual void AddHostServices(IServiceCollection services, NodeOptions options)
+    {
+    }
+
+    public virtual HostRequirements RequirementsOf(NodeOptions options) => HostRequirements.None;
+
+    /// <param name="options">Only those with <see cref="OptionSpec.IsForUninstall"/> may be read.</param>
+    public virtual HostCleanup CleanupOf(RawOptions options) => new();
+}

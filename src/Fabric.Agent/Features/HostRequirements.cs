@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+using Fabric.Agent.Options;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Features;
+
+/// <summary>What a feature needs of a host beside the core's requirements. <c>fabric check</c> tests it before the installation.</summary>
+public sealed record HostRequirements
+{
+    public static HostRequirements None { get; } = new();
+
+    /// <summary>Modules of the kernel datapath. A module that is built in is found by the generic netlink family of its name.</summary>
+    public ImmutableArray<string> KernelModules { get; init; } = [];
+
+    /// <summary>The ports are null while the feature is off.</summary>
+    public ImmutableArray<(UdpPortSet Set, int[]? Ports)> UdpPorts { get; init; } = [];
+
+    /// <summary>The prefixes of other programs' devices that may have routes into the pod CIDRs.</summary>
+    public ImmutableArray<string> PodDevices { get; init; } = [];
+
+    /// <summary>The requirements of all features together.</summary>
+    public static HostRequirements Of(NodeOptions options)
+    {
+        HostRequirements[] all = [.. AgentFeature.All.Select(feature => feature.RequirementsOf(options))];
+        return new HostRequirements
+        {
+            KernelModules = [.. all.SelectMany(one => one.KernelModules)],
+            UdpPorts = [.. all.SelectMany(one => one.UdpPorts)],
+            PodDevices = [.. all.SelectMany(one => one.PodDevices)],
+        };
+    }
+}

@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Options;
+
+/// <summary>A feature's options that wrap the overlay's packets once more.</summary>
+public interface IEncapsulation
+{
+    bool IsOn { get; }
+
+    /// <summary>For messages.</summary>
+    string Name { get; }
+
+    /// <summary>The largest packet of the overlay that fits a path afterwards.</summary>
+    int MaxPayloadBytes(int pathMtuBytes, ImmutableArray<IpAddress> vteps);
+}
+
+/// <summary>Calculates the pods' MTU from the MTU of a path in the underlay (docs/architecture.md, MTU). Nothing else subtracts an overhead.</summary>
+public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
+{
+    /// <summary>RFC 8200, section 5.</summary>
+    public const int MinIpv6Bytes = 1280;
+
+    /// <summary>What wraps a pod's packet, in words.</summary>
+    public string Encapsulation => Names.Of(options.Overlay) + (options.OuterEncapsulation is { } outer ? $" and {outer.Name}" : "");
+
+    private int OverlayBytes => (vteps.Any(a => a.IsV6) ? 20 : 0) + (options.Overlay == OverlayKind.Gre ? 42 : 50);
+
+    /// <summary>The largest packet of a pod that fits a path in the tunnel alone.</summary>
+    public int InTunnel(int pathMtuBytes) => pathMtuBytes - OverlayBytes;
+
+    /// <summary>The same with the outer encapsulation too, if there is one.</summary>
+    public int Through(int pathMtuBytes) => InTunnel(options.OuterEncapsulation?.MaxPayloadBytes(pathMtuBytes, vteps) ?? pathMtuBytes);
+
+    /// <summary>The size in the tunnel of a pod's packet.</summary>
+    public int TunnelPacketBytes(int podBytes) => podBytes + OverlayBytes;
+
+    /// <summary>The MTU of pods whose packets are not encapsulated.</summary>
+    public int Direct(int tunnelMtuBytes) => options.MtuBytes ?? TunnelPacketBytes(tunnelMtuBytes);
+
+    /// <summary>By how much the tunnel's MTU must be lowered for an outer encapsulation. An MTU that the options name already fits.</summary>
+    public int ReserveFor(IEncapsulation outer, int tunnelMtuBytes, bool hasIpv6Pods)
+    {
+        var fitting = InTunnel(outer.MaxPayloadBytes(TunnelPacketBytes(tunnelMtuBytes), vteps));
+        return options.MtuBytes is not null ? 0 : Math.Max(0, tunnelMtuBytes - (hasIpv6Pods ? Math.Max(fitting, MinIpv6Bytes) : fitting));
+    }
+
+    /// <summary>The MTUs of a pod that is attached now: for the tunnel, and on the default network if the node routes that directly.</summary>
+    public (int Tunneled, int? Direct) OfNewPod(int tunnelMtuBytes, BridgeEvent.BridgeConfigured? bridge) =>
+        (tunnelMtuBytes - (bridge?.ReservedBytes ?? 0), options.RoutesDirectly ? bridge?.DirectMtuBytes : null);
+}

@@ -1,0 +1,36 @@
+using System.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Commands;
+
+/// <summary>Makes commands that ask the agent for a change.</summary>
+public static class OperationCommand
+{
+    /// <summary>A command that posts its parameters to the agent, and prints what was done.</summary>
+    public static Command Make(CommandTree tree, string name, string promise, string path,
+        Func<ParseResult, IEnumerable<(string Name, string? Value)>> parameters, params string[] examples)
+    {
+        var command = new Command(name, promise);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            var query = string.Join('&', parameters(parsed).Where(p => p.Value is not null)
+                .Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
+            using var agent = tree.Common.Connect(parsed);
+            var (body, answer) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.OperationAnswer, cancellationToken);
+            if (tree.Common.IsJson(parsed))
+            {
+                await using var stdout = new AnswerStream();
+                await stdout.WriteAsync(body, cancellationToken);
+            }
+            else
+            {
+                await using var output = AnswerStream.Buffered();
+                output.Write($"{answer.Done}\n");
+            }
+            return ExitCode.Ok;
+        });
+        tree.SetExamples(command, examples);
+        return command;
+    }
+}

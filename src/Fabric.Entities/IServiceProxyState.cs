@@ -1,0 +1,12 @@
+using Fabric.Messages;
+
+namespace Fabric.Entities;
+
+/// <summary>The part of the state of a feature that replaces kube-proxy. The gateway's routes and the conntrack zones depend on its scope.</summary>
+public interface IServiceProxyState : IStateSlice
+{
+    ServiceScope Scope { get; }
+
+    /// <summary>Whether it has read the cluster's Services since the agent started.</summary>
+    bool AreRead { get; }
+}

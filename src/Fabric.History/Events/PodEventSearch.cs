@@ -1,0 +1,16 @@
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Finds the features' events that an ADD waits for.</summary>
+internal static class PodEventSearch
+{
+    private static IEnumerable<FeatureEvents> Features => InstalledFeatures.Of<FeatureEvents>().Where(feature => feature.TimelineStage is not null);
+
+    /// <summary>It may find too much: check <see cref="IPodEvent.IsAbout"/>.</summary>
+    public static EventCriterion Naming(string podName) => new EventCriterion.All(
+        new EventCriterion.Any([.. Features.Select(feature => new EventCriterion.OfStreams(feature.StreamPrefix))]), new EventCriterion.Holds(podName));
+
+    public static string? StageOf(IEvent e) => Features.FirstOrDefault(feature => feature.StreamKind == (e as IObservedEvent)?.Source.Kind)?.TimelineStage;
+}

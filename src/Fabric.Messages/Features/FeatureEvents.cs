@@ -1,0 +1,32 @@
+namespace Fabric.Messages;
+
+/// <summary>Declares a feature's events. The catalogs, the search for events, timelines and redaction all follow from it.</summary>
+public abstract class FeatureEvents : IContribution
+{
+    /// <summary>The kind of its stream <c>KIND/NODE</c>; null if it has none.</summary>
+    public virtual string? StreamKind => null;
+
+    /// <summary>The stage under which <c>fabric timeline</c> shows its <see cref="IPodEvent"/>s; null if an ADD does not wait for them.</summary>
+    public virtual string? TimelineStage => null;
+
+    /// <summary>The events of a journal of its own, beside the node's; null if it has none.</summary>
+    public virtual EventCatalog? OwnCatalog => null;
+
+    /// <summary>The beginning of its stream's name in the node's journal.</summary>
+    public string StreamPrefix => $"observed/{StreamKind}/";
+
+    public virtual void AddNodeEvents(EventCatalog.Builder events)
+    {
+    }
+
+    public virtual void AddClusterEvents(EventCatalog.Builder events)
+    {
+    }
+}
+
+/// <summary>A feature's event that names pods, so that <c>fabric events --pod</c> finds it.</summary>
+public interface IPodEvent : IEvent
+{
+    /// <param name="pod">NAMESPACE/NAME.</param>
+    bool IsAbout(string pod);
+}

@@ -1,0 +1,10 @@
+namespace Fabric.Messages;
+
+public sealed class PolicyEvents : FeatureEvents
+{
+    public override string StreamKind => PoliciesChanged.StreamKind;
+
+    public override string TimelineStage => "policies";
+
+    public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("policies-changed/1", PolicyJson.Default.PoliciesChanged, level: 2);
+}

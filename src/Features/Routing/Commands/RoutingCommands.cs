@@ -1,0 +1,25 @@
+using Fabric.CommandLine.Checks;
+using Fabric.CommandLine.Output;
+using Fabric.Messages;
+
+namespace Fabric.Routing;
+
+/// <summary>Direct routing in <c>fabric mesh</c> and <c>fabric check</c>.</summary>
+internal sealed class RoutingCommands : IMeshView, IConditionCheck
+{
+    public string ConditionType => RoutingFeature.Condition;
+
+    // Only a warning, because the pods still reach each other through the tunnel.
+    public CheckResult Evaluate(string node, bool isTrue, string message) => isTrue
+        ? CheckResult.Pass("direct-routing", "all paths that should be direct are")
+        : CheckResult.Warn("direct-routing", message, $"kubectl fabric --node {node} mesh");
+
+    public TableColumn<PeerEntry>? ColumnOf(MeshAnswer mesh) => mesh.Peers.All(peer => peer.Paths is null) ? null
+        : new("PATH", peer => peer.Paths is [_, ..] known ? Words.List(known.Select(path => Names.Of(path.Kind)).Distinct()) : "tunnel");
+
+    public void WriteDetails(MeshAnswer mesh, TextWriter output)
+    {
+        foreach (var path in mesh.Peers.SelectMany(peer => peer.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
+            output.Write($"{path}\n");
+    }
+}

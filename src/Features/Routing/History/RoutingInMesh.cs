@@ -1,0 +1,28 @@
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Routing;
+
+/// <summary>The property <c>paths</c> of each peer in <c>mesh</c>: its pod CIDRs that have been probed. It is null in the routing mode tunnel.</summary>
+public sealed class RoutingInMesh : IMeshDetails
+{
+    internal static AnswerProperty<PeerRoute[]> Paths => new("paths", RoutingJson.Default.PeerRouteArray);
+
+    public MeshAnswer AddTo(MeshAnswer mesh, NodeState state, NetworkName? network) => mesh with
+    {
+        Peers =
+        [
+            .. mesh.Peers.Select(entry => Paths.AddTo(entry, network is not null || state.Routing.Mode == RoutingMode.Tunnel ? null
+                : [.. entry.PodCidrs.Select(cidr => state.Routing.PathTo(entry.Peer, cidr)).OfType<PeerRoute>()])),
+        ],
+    };
+}
+
+public static class RoutingProperties
+{
+    extension(PeerEntry peer)
+    {
+        public PeerRoute[]? Paths => RoutingInMesh.Paths.Of(peer);
+    }
+}
