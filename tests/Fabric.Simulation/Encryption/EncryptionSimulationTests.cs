@@ -88,6 +88,22 @@ public sealed class EncryptionSimulationTests
     });
 
     [Fact]
+    public void An_agent_that_is_killed_before_it_sees_a_handshake_encrypts_before_its_peers_refuse_plaintext() => Play(3, (world, run) =>
+    {
+        world.Settle(EncryptionMode.Off);
+        var machine = world.Cluster.Machines[0];
+        world.RollOut(EncryptionMode.Strict);
+        run.Check(run.Loop.RunUntil(HasUnusedHandshake, TimeSpan.FromMinutes(1)), "a handshake succeeds");
+
+        machine.CrashAgent(TimeSpan.FromSeconds(1));
+
+        world.Settle(EncryptionMode.Strict);
+
+        bool HasUnusedHandshake() => machine.WireGuard.Setup.Sessions is { Length: 2 } all
+            && all.Any(session => !session.Sends && machine.WireGuard.Read().Sessions[session.Keys].LastHandshake is not null);
+    });
+
+    [Fact]
     public void A_reinstalled_node_with_the_same_name_gets_a_new_key_and_no_plaintext() => Play(3, (world, run) =>
     {
         SwitchOn(world, EncryptionMode.Strict);

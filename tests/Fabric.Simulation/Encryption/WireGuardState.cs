@@ -14,7 +14,7 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
 
     private static readonly WireGuardSetup s_none = new([], [], IsStrict: false, []);
 
-    private readonly Dictionary<SessionKeys, TimeSpan> _handshakes = [];
+    private readonly Dictionary<SessionKeys, (TimeSpan At, DateTimeOffset WallTime)> _handshakes = [];
 
     public WireGuardSetup Setup { get; private set; } = s_none;
 
@@ -39,9 +39,11 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
             [$"{of.IsStrict}", .. of.Keys.Select(key => $"{key.Key}"), .. of.Sessions.Select(s => $"{s.Keys} {s.Vteps[0]} {s.Sends} {s.KeepsAlive}")];
     }
 
+    private (TimeSpan At, DateTimeOffset WallTime) Now => (run.Loop.Now, machine.Agent.Process.Time.GetUtcNow());
+
     public WireGuardStatus Read() => new([.. Setup.Keys.Select(key => key.Key.PublicKey)],
         Setup.Sessions.ToImmutableDictionary(session => session.Keys,
-            session => new SessionStatistics(WireGuardLayout.NameOf(session.Device), null, DateTimeOffset.UnixEpoch + LastHandshake(session), 0, 0)),
+            session => new SessionStatistics(WireGuardLayout.NameOf(session.Device), null, LastHandshake(session), 0, 0)),
         Encrypted, Setup.IsStrict, Setup.IsStrict) { GuardedVteps = Encrypted };
 
     /// <summary>What becomes of a tunnel packet to another machine.</summary>
@@ -49,12 +51,12 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
         ? FindOtherEnd(sending) is null ? Delivery.Lost : Delivery.Encrypted
         : Setup.IsStrict ? Delivery.Lost : to.Setup.IsStrict ? Delivery.RefusedPlaintext : Delivery.Plaintext;
 
-    private TimeSpan? LastHandshake(PeerSession session)
+    private DateTimeOffset? LastHandshake(PeerSession session)
     {
         if (FindOtherEnd(session) is var (peer, reverse) && (session.KeepsAlive || reverse.KeepsAlive)
-            && !(_handshakes.TryGetValue(session.Keys, out var last) && run.Loop.Now - last < RekeyAfter))
-            _handshakes[session.Keys] = peer._handshakes[reverse.Keys] = run.Loop.Now;
-        return _handshakes.TryGetValue(session.Keys, out var at) ? at : null;
+            && !(_handshakes.TryGetValue(session.Keys, out var last) && run.Loop.Now - last.At < RekeyAfter))
+            (_handshakes[session.Keys], peer._handshakes[reverse.Keys]) = (Now, peer.Now);
+        return _handshakes.TryGetValue(session.Keys, out var known) ? known.WallTime : null;
     }
 
     private (WireGuardState Peer, PeerSession Session)? FindOtherEnd(PeerSession session)

@@ -59,6 +59,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         keys.Load();
         if (!node.Options.Encryption.IsOn && !Applied.IsInUse)
             return;
+        sessions.TrustedAfter = await journal.ReadOnSinceAsync(cancellationToken);
         await TryPassAsync(isStarting: true, cancellationToken);
         if (node.Options.Encryption.Mode == EncryptionMode.Strict && modes.Delay is null && !Status.IsStrict && Fault is not null)
             throw new AgentException($"--encryption-strict: plaintext can't be refused: {Fault}");

@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
@@ -10,7 +11,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Lives on the event loop. The methods return why they could not write, or null.</remarks>
 internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeFold fold, TimeProvider time, AgentLog log)
 {
-    private const int MaxAffectedPeers = 100;
+    private const int MaxAffectedPeers = 100, MaxEventsReadBack = 64;
 
     private readonly SliceWriter<EncryptionState, EncryptionEvent> _writer =
         new(host, fold, EncryptionEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
@@ -22,6 +23,20 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
 
     /// <summary>How often this agent has found routes or rules missing.</summary>
     public int Interruptions { get; private set; }
+
+    /// <summary>A time by the wall clock since which encryption has been on without a break; null if it is off.</summary>
+    public async Task<DateTimeOffset?> ReadOnSinceAsync(CancellationToken cancellationToken)
+    {
+        var stream = ClusterObserver.Id(EncryptionEvent.Stream(options.NodeName));
+        var head = await fold.Journal.ReadHeadAsync(stream, cancellationToken);
+        DateTimeOffset? since = null;
+        await foreach (var stored in fold.Journal.ReadAsync(stream, Math.Max(1, head.LastSequenceNr - MaxEventsReadBack), cancellationToken))
+        {
+            if (NodeEvents.Catalog.TryDecode(stored.Manifest, stored.Payload.Span, out var e) && e is EncryptionChanged change)
+                since = change.Mode == EncryptionMode.Off ? null : since ?? stored.WallTime;
+        }
+        return since;
+    }
 
     /// <summary>Notes an interruption for the next write. The repair does not wait for the disk.</summary>
     /// <param name="peers">Empty: all.</param>

@@ -9,12 +9,16 @@ internal sealed class SessionWatch(TimeProvider time)
 
     private Dictionary<SessionKeys, Seen>? _seen;
 
+    /// <summary>Of the handshakes from before this agent's start, those after this time count as recent; null: none does.</summary>
+    /// <remarks>The next handshake may be minutes away, and the peer would begin strict mode while this node still sends plaintext.</remarks>
+    public DateTimeOffset? TrustedAfter { get; set; }
+
     public void Observe(WireGuardStatus status)
     {
         var (before, now) = (_seen, time.GetTimestamp());
         _seen = status.Sessions.ToDictionary(session => session.Key, session =>
             before?.GetValueOrDefault(session.Key) is { } seen && seen.Handshake == session.Value.LastHandshake ? seen
-            : new Seen(session.Value.LastHandshake, now, IsRecent: before is not null && session.Value.LastHandshake is not null));
+            : new Seen(session.Value.LastHandshake, now, IsRecent: session.Value.LastHandshake is { } at && (before is not null || at > TrustedAfter)));
     }
 
     /// <summary>Called when peers may drop their sessions with this node, so that the handshakes so far prove nothing.</summary>
@@ -22,7 +26,7 @@ internal sealed class SessionWatch(TimeProvider time)
 
     public bool HasHandshake(SessionKeys keys) => Find(keys)?.Handshake is not null;
 
-    /// <summary>Whether a handshake has succeeded since this agent's start and the last <see cref="Distrust"/>.</summary>
+    /// <summary>Whether a handshake has succeeded since encryption was switched on, and since the last <see cref="Distrust"/>.</summary>
     public bool HasRecentHandshake(SessionKeys keys) => Find(keys) is { IsRecent: true };
 
     /// <summary>Whether the handshakes of a session with keepalives have stopped, or never began.</summary>
