@@ -13,6 +13,8 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
+    private Task _last = Task.CompletedTask;
+
     /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
     /// <param name="isAffected">Selects the attachments on Fabric's bridge that follow.</param>
     /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
@@ -21,8 +23,19 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
     {
         if (fromBytes == toBytes)
             return true;
-        foreach (var port in Following().Where(port => port.Stage == PortStage.Ready).ToList())
-            await ChangeAsync(port, fromBytes, toBytes, cancellationToken);
+        // One change at a time, or a later one could be overwritten.
+        var (earlier, done) = (_last, new TaskCompletionSource());
+        _last = done.Task;
+        try
+        {
+            await earlier;
+            foreach (var port in Following().Where(port => port.Stage == PortStage.Ready).ToList())
+                await ChangeAsync(port, fromBytes, toBytes, cancellationToken);
+        }
+        finally
+        {
+            done.SetResult();
+        }
         return Following().All(port => port.Request!.MtuBytes == toBytes);
 
         IEnumerable<PortState> Following() => fold.State.Ports.Values.Where(port =>

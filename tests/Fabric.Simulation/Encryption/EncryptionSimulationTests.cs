@@ -104,6 +104,23 @@ public sealed class EncryptionSimulationTests
     });
 
     [Fact]
+    public void Pods_get_the_direct_MTU_when_encryption_ends_while_their_node_returns_to_direct_routing() => Play(6, (world, run) =>
+    {
+        foreach (var machine in world.Cluster.Machines)
+            machine.RoutingMode = RoutingMode.Hybrid;
+        SwitchOn(world, EncryptionMode.On);
+        world.Allowed = [Delivery.Encrypted, Delivery.Plaintext];
+        var slow = run.Random.Pick(world.Cluster.Machines);
+        world.RollOut(EncryptionMode.Off);
+        run.Check(run.Loop.RunUntil(() => slow.Agent.Core?.Fold.State.Bridge.Configured?.DirectMtuBytes is not null, TimeSpan.FromMinutes(1)), "it routes");
+
+        slow.CrashAgent(TimeSpan.FromMinutes(5));
+
+        world.Watch(TimeSpan.FromMinutes(5));
+        world.Settle(EncryptionMode.Off);
+    });
+
+    [Fact]
     public void A_reinstalled_node_with_the_same_name_gets_a_new_key_and_no_plaintext() => Play(3, (world, run) =>
     {
         SwitchOn(world, EncryptionMode.Strict);

@@ -82,8 +82,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
         while (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken));
     }
 
-    /// <summary>Directly routed pods and those on a provider network have the MTU of the underlay.</summary>
-    private bool IsTunneled(PortEvent.AttachmentRequested request) => request.Virtual is { } attachment
-        ? fold.State.Networks.GetValueOrDefault(attachment.Network)?.Uplink is null
-        : fold.State.Bridge.Configured?.DirectMtuBytes is null;
+    /// <summary>Pods on a provider network have the MTU of the underlay. On a node that routes directly, some may still have the tunnel's.</summary>
+    private bool IsTunneled(PortEvent.AttachmentRequested request) =>
+        request.Virtual is not { } attachment || fold.State.Networks.GetValueOrDefault(attachment.Network)?.Uplink is null;
 }

@@ -63,7 +63,9 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenSetAsync(cancellationToken);
-        if (_journal.State.Mode == RoutingMode.Tunnel && !await pods.ChangeAsync(bridge.MtuBytes, mtu, IsOnDefaultNetwork, cancellationToken))
+        // Meanwhile another feature may give pods back the bytes that it had reserved.
+        if (_journal.State.Mode == RoutingMode.Tunnel && !(await pods.ChangeAsync(bridge.MtuBytes, mtu, IsOnDefaultNetwork, cancellationToken)
+            && await pods.ChangeAsync(bridge.MtuBytes + bridge.ReservedBytes, mtu, IsOnDefaultNetwork, cancellationToken)))
             return null;
         if (_journal.State.Mode != _mode)
             return await WriteAsync([]);
