@@ -32,7 +32,7 @@ sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o 
 COMMON := global.json Directory.Build.props Directory.Build.targets Directory.Packages.props
 # The programs name their commit. This file changes when that does.
 COMMIT := out/.commit
-SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.Policy src/Fabric.Services src/Fabric.History src/Fabric.Ovs src/Fabric.Linux \
+SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.History src/Fabric.Ovs src/Fabric.Linux \
 	src/Fabric.CommandLine src/Features
 # One file, compiled ahead (PublishReadyToRun in the projects). It runs on the .NET runtime in the folder dotnet beside it, which image and
 # package bring along, and where there is none on the machine's.

@@ -4,6 +4,8 @@ using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
 using Fabric.Simulation;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Bench;

@@ -3,6 +3,7 @@ using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
 using Fabric.TestSetup;
 
 namespace Fabric.Bench;

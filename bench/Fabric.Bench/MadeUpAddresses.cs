@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Bench;
 

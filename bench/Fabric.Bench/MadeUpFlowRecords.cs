@@ -1,5 +1,6 @@
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Bench;
 
@@ -22,7 +23,7 @@ internal static class MadeUpFlowRecords
             where servers.Length > 0
             from client in applications[(ns, talk.From)]
             from server in random.GetItems(servers, OfPod)
-            let flow = new TrafficFlow(EndOf(client.Pod, client.Node), EndOf(server.Pod, server.Node), PolicyPort.Tcp, talk.Port)
+            let flow = new TrafficFlow(EndOf(client.Pod, client.Node), EndOf(server.Pod, server.Node), PortRange.Tcp, talk.Port)
             from node in new[] { client.Node, server.Node }.Distinct()
             select (Node: node, Flow: flow, First: new[] { client.Pod.From, server.Pod.From }.Max(),
                 Last: new[] { client.Pod.Until, server.Pod.Until, end }.Min()))

@@ -1,6 +1,7 @@
 using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.History.Tests;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -138,7 +139,7 @@ internal sealed class MadeUpNode : IAsyncDisposable
         var gateway = MadeUpCluster.PodCidrOf(_number).At(1);
         await HappenAsync(port, new PortEvent.AddressAssigned(s_pool, new AddressPrefix(pod.Address, 24), gateway), requested, pod);
         var complete = await HappenAsync(port, new PortEvent.OfPortAssigned(pod.OfPort), requested, pod);
-        _policies.SetPod(new PolicyPod(pod.Ref.Namespace, pod.Ref.Name, pod.Labels, [pod.Address], []));
+        _policies.SetPod(new PodInfo(pod.Ref.Namespace, pod.Ref.Name, pod.Labels, [pod.Address], []));
         await SettlePoliciesAsync($"Pod {pod.Ref} was created");
         await _journal.ProgramAsync(Next(), complete, pod.Request);
         await HappenAsync(port, new PortEvent.AttachmentReady(1, 11, MacAddress.Parse("0a:00:00:00:00:0b"), 2,

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -27,13 +28,13 @@ internal sealed class MadeUpPolicies(int policies)
     public static IEnumerable<(string Name, ImmutableSortedDictionary<string, string> Labels)> AllNamespaces =>
         Enumerable.Range(0, Namespaces).Select(i => (NamespaceOf(i), Labels(("team", i % Teams))));
 
-    public static IEnumerable<PolicyPod> AllPods => Enumerable.Range(0, Pods).Select(PodAt);
+    public static IEnumerable<PodInfo> AllPods => Enumerable.Range(0, Pods).Select(PodAt);
 
     /// <summary>The pods of the first node.</summary>
-    public static IEnumerable<PolicyPod> OwnPods => Enumerable.Range(0, Pods).Where(i => NodeOf(i) == 0).Select(PodAt);
+    public static IEnumerable<PodInfo> OwnPods => Enumerable.Range(0, Pods).Where(i => NodeOf(i) == 0).Select(PodAt);
 
     /// <summary>A pod of the second node that a policy lets in to port 80 of the first node's first pod.</summary>
-    public static PolicyPod AllowedPeer => PodAt(Applications + 1);
+    public static PodInfo AllowedPeer => PodAt(Applications + 1);
 
     /// <summary>The policies as the API gives them.</summary>
     public IEnumerable<NetworkPolicyObject> Objects => Enumerable.Range(0, policies).Select(i => PolicyAt(i, 443));
@@ -42,7 +43,7 @@ internal sealed class MadeUpPolicies(int policies)
     public static NetworkPolicyObject Changed(int round) => PolicyAt(round % 10, 1_000 + round);
 
     /// <summary>A pod of another node that a policy lets in to pods of the first one, with its application's label or with another.</summary>
-    public static PolicyPod Relabelled(int round, bool isMember)
+    public static PodInfo Relabelled(int round, bool isMember)
     {
         var pod = PodAt(round % 10 * PodsOfNamespace + Applications * (1 + round % 9) + 1);
         return isMember ? pod : pod with { Labels = pod.Labels.SetItem("app", "none") };
@@ -52,11 +53,11 @@ internal sealed class MadeUpPolicies(int policies)
 
     private static int NodeOf(int pod) => pod / PodsOfNamespace / 10 * 10 + pod % PodsOfNamespace / 10;
 
-    private static PolicyPod PodAt(int i)
+    private static PodInfo PodAt(int i)
     {
         var address = IpAddress.V4(0x0A80_0000u + ((uint)NodeOf(i) << 8) + 3 + (uint)(i / PodsOfNamespace % 10 * 10 + i % 10));
-        return new PolicyPod(NamespaceOf(i / PodsOfNamespace), $"pod-{i}", Labels(("app", i % Applications), ("pod-template-hash", i)), [address],
-            [new NamedPort("http", new PolicyPort(PolicyPort.Tcp, 8080))]);
+        return new PodInfo(NamespaceOf(i / PodsOfNamespace), $"pod-{i}", Labels(("app", i % Applications), ("pod-template-hash", i)), [address],
+            [new NamedPort("http", new PortRange(PortRange.Tcp, 8080))]);
     }
 
     private static NetworkPolicyObject PolicyAt(int i, int port)

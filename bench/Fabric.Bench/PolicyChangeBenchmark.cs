@@ -8,6 +8,7 @@ using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Node.Agent;
+using Fabric.Policy;
 using Fabric.TestSetup;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -68,7 +69,7 @@ internal sealed class PolicyNode
         MacAddress.Parse("0a:58:0a:80:00:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan,
         4789, new Vni(1), 1450, 65000, [ClusterCidr], [Cidr.Parse("10.128.0.0/24")], [IpAddress.Parse("192.0.2.10")]);
 
-    public static PortState PortOf(PolicyPod pod, int index)
+    public static PortState PortOf(PodInfo pod, int index)
     {
         var (attachment, number) = (AttachmentId.Parse($"{pod.Name}/eth0"), (ushort)(64 + index));
         return PortState.Absent

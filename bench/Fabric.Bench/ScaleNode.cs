@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Bench;
 
@@ -51,7 +52,7 @@ internal sealed class ScaleNode<TStore>(Func<Func<Task>, Task> run, TStore store
         var record = await lease.AcquireAsync(CancellationToken.None);
         _singletons = new SingletonHost(
             store, Settings, new SingletonLeaseRecord(_name, record.Uid, record.Incarnation), () => Actors, time, static _ => { },
-            [term => new VirtualNetworkController(term, null), term => new AddressController(term, AddressObjects?.Invoke())]);
+            [term => new VirtualNetworkController(term, null), term => new AddressController(term, AddressObjects?.Invoke(), ignoresExcludeLabel: false)]);
         var following = !follows
             ? Task.CompletedTask
             : Task.WhenAll(

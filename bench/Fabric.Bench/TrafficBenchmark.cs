@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Bench;
 
@@ -57,7 +58,7 @@ internal static class TrafficBenchmark
         {
             var (path, node, end) = (Path.Combine(folder.FullName, TrafficFile.Name), new NodeName("bench"), DateTimeOffset.UtcNow);
             var flows = Enumerable.Range(0, FlowsOfDay)
-                .Select(n => new TrafficFlow(Pod(n % 100, node), Pod(100 + n / 10, new NodeName("peer")), PolicyPort.Tcp, 8080)).ToArray();
+                .Select(n => new TrafficFlow(Pod(n % 100, node), Pod(100 + n / 10, new NodeName("peer")), PortRange.Tcp, 8080)).ToArray();
             var (writes, queries) = (new Samples(), new Samples());
             using (var writer = TrafficWriter.Open(path))
             {

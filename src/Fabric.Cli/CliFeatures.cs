@@ -1,15 +1,30 @@
+using Fabric.Bgp;
+using Fabric.Compatibility;
+using Fabric.Egress;
 using Fabric.Encryption;
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Routing;
+using Fabric.Services;
+using Fabric.VirtualIps;
 
 namespace Fabric.Cli;
 
 /// <summary>The features of the command line and the web UI.</summary>
 public static class CliFeatures
 {
+    /// <summary>A feature comes after those that it builds on, and Services after the virtual IPs that lead to them.</summary>
     public static void Install() => InstalledFeatures.Install(
-        HistoryFeatures.ForJournals(), [new BgpCheck()],
+    [
+        PolicyFeature.ForCommandLine(),
+        VirtualIpsFeature.ForCommandLine(),
+        ServicesFeature.ForCommandLine(),
+        EgressFeature.ForCommandLine(),
         RoutingFeature.ForCommandLine(),
-        EncryptionFeature.ForCommandLine());
+        BgpFeature.ForCommandLine(),
+        EncryptionFeature.ForCommandLine(),
+        FlowRecordsFeature.ForCommandLine(),
+        CompatibilityFeature.ForCommandLine(),
+    ]);
 }

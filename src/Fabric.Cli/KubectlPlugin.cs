@@ -1,4 +1,6 @@
 using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.Messages;
 
 namespace Fabric.Cli;
 
@@ -48,8 +50,11 @@ internal static class KubectlPlugin
         }
         // The files are on this machine, and not in the agent's container.
         byte[]? input = null;
-        if (args is ["policy", "test", ..])
-            (args, input) = await PolicyCommand.TakeFilesAsync(args, () => NamespaceAsync(kubectl));
+        foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
+        {
+            if (await feature.TakeFilesAsync(args, () => NamespaceAsync(kubectl)) is { } taken)
+                (args, input) = taken;
+        }
         string[] terminal = input is not null ? ["-i"] : Console.IsInputRedirected || Console.IsOutputRedirected ? [] : ["-it"];
         using var command = kubectl.Start(
             ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], redirected: false, hasInput: input is not null);

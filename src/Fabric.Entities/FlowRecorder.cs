@@ -17,7 +17,7 @@ public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
     /// <summary>Reports something that has already been done or found.</summary>
     public sealed record Record(FlowEvent Event) : ICommand;
 
-    public sealed record State(ImmutableSortedSet<long> Programmed)
+    public sealed record State([property: Redact(Sensitive.FlowId)] ImmutableSortedSet<long> Programmed)
     {
         /// <summary>
         /// The texts of programmed flows that came with new events; the journal has the others. The event that ends a gap carries them, because the

@@ -14,7 +14,7 @@ public sealed class NodeLife : IRecordEntity<NodeLife.State>
 
     public sealed record Record(NodeEvent Event) : ICommand;
 
-    public sealed record State(string? BootId, long Incarnation);
+    public sealed record State([property: Redact(Sensitive.Identifier)] string? BootId, long Incarnation);
 
     public string Kind => PersistenceKind;
 

@@ -58,6 +58,10 @@ public sealed record NodeState(
     [JsonIgnore]
     public ServiceScope ProxyScope => ServiceProxy?.Scope ?? ServiceScope.Off;
 
+    /// <inheritdoc cref="ServiceProxy"/>
+    [JsonIgnore]
+    public IOutboundAddresses? Outbound => Slices.OfType<IOutboundAddresses>().FirstOrDefault();
+
     private static readonly AddressPool PoolEntity = new();
     private static readonly Bridge BridgeEntity = new();
     private static readonly FlowRecorder FlowEntity = new();

@@ -23,10 +23,9 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
     public static IpAddress Client(bool isV6) => Link(isV6).At(3);
 
     /// <param name="isRestricted">For a load balancer's addresses, if only some clients may use them.</param>
-    public static ServicePortal Of(ServiceFrontend frontend, bool isRestricted = false)
+    public static ServicePortal Of(uint frontend, bool isV6, bool isRestricted)
     {
-        ArgumentNullException.ThrowIfNull(frontend);
         var first = isRestricted ? FirstRestricted : First;
-        return new ServicePortal(Link(frontend.IsV6).At(first + (frontend.Id >> PortBits)), (ushort)(1 << PortBits | frontend.Id & (1 << PortBits) - 1));
+        return new ServicePortal(Link(isV6).At(first + (frontend >> PortBits)), (ushort)(1 << PortBits | frontend & (1 << PortBits) - 1));
     }
 }

@@ -13,10 +13,4 @@ public static class VirtualMac
 
     /// <summary>The sender of packets that the host is to refuse: those to Services without endpoints.</summary>
     public static MacAddress OfRefused { get; } = new(0x0A_FA_B0_00_00_02);
-
-    /// <summary>The sender of packets that the host is to send out of the cluster under the address of an egress object.</summary>
-    public static MacAddress OfEgress(EgressNumber number) => new(OfAllEgress.Bits | number.Value);
-
-    /// <summary>What <see cref="OfEgress"/> gives, with 0 instead of the number.</summary>
-    public static MacAddress OfAllEgress { get; } = new(0x0A_FA_B0_E0_00_00);
 }

@@ -16,7 +16,7 @@ namespace Fabric.Kubernetes;
 [JsonSerializable(typeof(ConfigMapObject))]
 [JsonSerializable(typeof(NodeNetworkObject))]
 [JsonSerializable(typeof(NetworkObject))]
-[JsonSerializable(typeof(AddressPoolObject))]
+[JsonSerializable(typeof(NamespaceObject))]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(Deletion))]
 [JsonSerializable(typeof(WatchLine))]

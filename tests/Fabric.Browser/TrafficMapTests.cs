@@ -1,6 +1,7 @@
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.History.Tests;
 using Fabric.Messages;
+using Fabric.Policy;
 using Microsoft.Playwright;
 using static Microsoft.Playwright.Assertions;
 
@@ -61,8 +62,8 @@ public sealed class TrafficMapTests(MadeUpPage made)
     private static void WriteRecords(WrittenNode node, DateTimeOffset at)
     {
         using var writer = TrafficWriter.Open(TrafficFile.Beside(node.Path));
-        var flows = Enumerable.Range(1, 49).Select(n => new TrafficFlow(Workload(n % 10 == 0 ? 0 : n - 1), Workload(n), PolicyPort.Tcp, 80))
-            .Append(new TrafficFlow(Workload(60) with { Pod = "fabric-check-1a2b3c-open-0" }, Workload(0), PolicyPort.Tcp, 80));
+        var flows = Enumerable.Range(1, 49).Select(n => new TrafficFlow(Workload(n % 10 == 0 ? 0 : n - 1), Workload(n), PortRange.Tcp, 80))
+            .Append(new TrafficFlow(Workload(60) with { Pod = "fabric-check-1a2b3c-open-0" }, Workload(0), PortRange.Tcp, 80));
         writer.Write(flows.Select(flow => new TrafficRecord(at, at, node.Name, 1, flow, new TrafficCounts(1))), [], at);
 
         TrafficEnd Workload(int n) => new(node.PodCidr.At((uint)n + 10), TrafficEndKind.Pod, node.Name)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 
 namespace Fabric.Cli.Tests;

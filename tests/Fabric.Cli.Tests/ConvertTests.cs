@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Fabric.CommandLine.Sources;
+using Fabric.VirtualIps;
 
 namespace Fabric.Cli.Tests;
 

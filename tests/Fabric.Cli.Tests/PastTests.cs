@@ -4,6 +4,7 @@ using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests;
+using Fabric.VirtualIps;
 
 namespace Fabric.Cli.Tests;
 
@@ -109,9 +110,9 @@ public sealed class PastTests
         var followed = new FollowedState<Membership.State>(Membership.Id("fabric"), 2, 0, up);
         await admin.Journal.SaveSnapshotAsync(FollowedStreams.Membership.ToSnapshot(followed, admin.Journal.LastOrdering, default), CancellationToken.None);
         var addresses = new FollowedState<ClusterAddresses.State>(ClusterAddresses.Id("fabric"), 5, 0, SampleNode.Addresses);
-        await admin.Journal.SaveSnapshotAsync(FollowedStreams.Addresses.ToSnapshot(addresses, admin.Journal.LastOrdering, default), CancellationToken.None);
+        await admin.Journal.SaveSnapshotAsync(VirtualIpStreams.Addresses.ToSnapshot(addresses, admin.Journal.LastOrdering, default), CancellationToken.None);
         var places = new FollowedState<AddressPlaces.State>(AddressPlaces.Id("fabric"), 4, 0, SampleNode.Places);
-        await admin.Journal.SaveSnapshotAsync(FollowedStreams.AddressPlaces.ToSnapshot(places, admin.Journal.LastOrdering, default), CancellationToken.None);
+        await admin.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressPlaces.ToSnapshot(places, admin.Journal.LastOrdering, default), CancellationToken.None);
     }
 
     private static async Task WriteOtherAsync(string path)

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Fabric.History.Tests;
-using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Cli.Tests;
 
@@ -62,5 +62,5 @@ public sealed class PolicyTests : IAsyncLifetime
 
     private Task<CliRun> AskAsync(params string[] arguments) => CliBinary.RunAsync("/nonexistent.sock", [.. arguments, "--journal", _node.Path]);
 
-    private static PoliciesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, AdminJson.Default.PoliciesAnswer)!;
+    private static PoliciesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, PolicyAnswerJson.Default.PoliciesAnswer)!;
 }

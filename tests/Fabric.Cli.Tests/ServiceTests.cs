@@ -2,20 +2,20 @@ using System.Globalization;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.History.Tests;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Cli.Tests;
 
 /// <summary>What operators see of Services; two journals and no agent.</summary>
 public sealed class ServiceTests : IAsyncLifetime
 {
-    private static readonly ServiceFrontend Web = new(1, "shop", "web", "http", PolicyPort.Tcp, 80,
+    private static readonly ServiceFrontend Web = new(1, "shop", "web", "http", PortRange.Tcp, 80,
         [ServiceAddress.Parse("10.96.0.10"), ServiceAddress.Parse("loadbalancer 192.0.2.8")], 30080,
         [.. Enumerable.Range(1, 5).Select(i => ServiceEndpoint.Parse(i == 1 ? "10.244.1.1:8080 local" : $"10.244.2.{i}:8080"))]);
 
-    private static readonly ServiceFrontend Empty = new(2, "default", "empty", "", PolicyPort.Udp, 53, [ServiceAddress.Parse("fd00:96::a")], 0, []);
+    private static readonly ServiceFrontend Empty = new(2, "default", "empty", "", PortRange.Udp, 53, [ServiceAddress.Parse("fd00:96::a")], 0, []);
 
     private readonly WrittenClock _clock = new();
     private WrittenNode _node = null!;
@@ -228,12 +228,12 @@ public sealed class ServiceTests : IAsyncLifetime
 
     private Task<CliRun> AskAsync(params string[] arguments) => CliBinary.RunAsync("/nonexistent.sock", [.. arguments, "--journal", _node.Path]);
 
-    private static ServicesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, AdminJson.Default.ServicesAnswer)!;
+    private static ServicesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, ServiceAnswerJson.Default.ServicesAnswer)!;
 
     private async Task HappenAsync(ServicesChanged change)
     {
         var at = _clock.Next();
-        await using var journal = SqliteNodeJournal.Open(Path.Combine(Path.GetDirectoryName(_node.Path)!, ServiceHistory.FileName));
+        await using var journal = SqliteNodeJournal.Open(Path.Combine(Path.GetDirectoryName(_node.Path)!, ServiceHistory.Name));
         var envelope = new EventEnvelope
         {
             Stream = ServiceEvents.Stream(_node.Name), SequenceNr = _last + 1, CommitId = new CommitId(_node.Name.Value, 7, _last + 1),

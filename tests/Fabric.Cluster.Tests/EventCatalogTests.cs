@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Egress;
 using Fabric.Encryption;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Cluster.Tests;
 

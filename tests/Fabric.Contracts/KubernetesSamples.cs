@@ -83,15 +83,8 @@ public sealed record ConfigMapObject(ObjectMeta Metadata, ImmutableSortedDiction
         new("", "v1", "ConfigMap", "configmaps", IsNamespaced: true, KubernetesSamplesJson.Default.ConfigMapObject);
 }
 
-public sealed record NamespaceObject(ObjectMeta Metadata) : IApiObject
-{
-    public static ResourceKind<NamespaceObject> Resource { get; } =
-        new("", "v1", "Namespace", "namespaces", IsNamespaced: false, KubernetesSamplesJson.Default.NamespaceObject);
-}
-
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull, RespectRequiredConstructorParameters = false)]
 [JsonSerializable(typeof(WidgetObject))]
 [JsonSerializable(typeof(ConfigMapObject))]
-[JsonSerializable(typeof(NamespaceObject))]
 internal sealed partial class KubernetesSamplesJson : JsonSerializerContext;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Node.Install;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.EndToEnd;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Fabric.FlowRecords;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -231,7 +232,8 @@ public sealed class FlowRecordHostTests(NftablesServiceLab lab) : IClassFixture<
         var client = IpAddress.Parse(v6 ? lab.Client.AddressV6 : lab.Client.Address);
         TrafficRecord[] records = [];
         await LabWait.UntilAsync(async () => (records = [.. (await TrafficMix.RecordsAsync(lab.Nodes))
-            .Where(r => r.Flow.Source.Address == client && r.Flow.Protocol == PolicyPort.Udp)]).Sum(r => r.Counts.ReplyPackets) >= 3, "the connections are recorded");
+            .Where(r => r.Flow.Source.Address == client && r.Flow.Protocol == PortRange.Udp)]).Sum(r => r.Counts.ReplyPackets) >= 3,
+                "the connections are recorded");
         var (flow, counts) = (Assert.Single(records).Flow, records[0].Counts);
         Assert.Equal((service, v6 ? lab.Remote.AddressV6 : lab.Remote.Address, 3L), ($"{flow.Service?.Address}", $"{flow.Target.Address}", counts.Connections));
     });

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
-using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.EndToEnd;
 

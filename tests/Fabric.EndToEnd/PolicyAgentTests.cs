@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Lab;
+using Fabric.Policy;
 
 namespace Fabric.EndToEnd;
 

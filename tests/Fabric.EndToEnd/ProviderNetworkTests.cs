@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
-using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.EndToEnd;
 

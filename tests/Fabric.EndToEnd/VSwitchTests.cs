@@ -1,5 +1,5 @@
+using Fabric.Compatibility.Agent;
 using Fabric.Lab;
-using Fabric.Node.Compatibility.KVSwitch;
 
 namespace Fabric.EndToEnd;
 

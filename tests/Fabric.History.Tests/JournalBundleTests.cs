@@ -7,6 +7,8 @@ using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests;
+using Fabric.Services;
+using Fabric.VirtualIps;
 
 namespace Fabric.History.Tests;
 
@@ -137,7 +139,7 @@ public sealed class JournalBundleTests
 
         await using var there = await ThereAsync(sample, here, null, null, null);
         Assert.Empty((await ServiceHistory.AtAsync(there.Path, null, s_none)).State.ChangesSince(services));
-        Assert.Empty(JournalCheck.Run(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.FileName), s_none).Findings);
+        Assert.Empty(JournalCheck.Run(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.Name), s_none).Findings);
 
         // They unpack all into one file.
         var bundle = sample.FileBeside("whole.gz");
@@ -161,7 +163,7 @@ public sealed class JournalBundleTests
 
         await using var there = await ThereAsync(sample, here, null, null, "secret");
 
-        var bytes = File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.FileName));
+        var bytes = File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.Name));
         foreach (var name in (string[])["shop", "default", "node-a", "10.244.1.", "10.96.0."])
             Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} is still there");
         var web = Assert.Single((await ServiceHistory.AtAsync(there.Path, null, s_none)).State.Frontends);
@@ -175,9 +177,9 @@ public sealed class JournalBundleTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         var (state, source) = (sample.Node.State, AddressPlaces.Id("fabric"));
-        await sample.Journal.SaveSnapshotAsync(FollowedStreams.Addresses.ToSnapshot(
+        await sample.Journal.SaveSnapshotAsync(VirtualIpStreams.Addresses.ToSnapshot(
             new FollowedState<ClusterAddresses.State>(ClusterAddresses.Id("fabric"), 5, 0, SampleNode.Addresses), state.Ordering, state.Hlc), s_none);
-        await sample.Journal.SaveSnapshotAsync(FollowedStreams.AddressPlaces.ToSnapshot(
+        await sample.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressPlaces.ToSnapshot(
             new FollowedState<AddressPlaces.State>(source, 4, 0, SampleNode.Places), state.Ordering, state.Hlc), s_none);
         var moved = new AddressPlaceEvent.AddressNodesChanged([new NodeName("node-x")], [], [new NodeName("node-c")]);
         using var payload = JsonDocument.Parse(ClusterEvents.Catalog.Encode(moved));
@@ -209,7 +211,7 @@ public sealed class JournalBundleTests
         Assert.Empty(Directory.GetFiles(folder));
 
         // It would be taken for the bundle's own.
-        var others = Path.Combine(folder, ServiceHistory.FileName);
+        var others = Path.Combine(folder, ServiceHistory.Name);
         await File.WriteAllTextAsync(others, "of another node");
         refused = await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(sample.Path, folder, s_none));
         Assert.Contains($"{others} already exists", refused.Message, StringComparison.Ordinal);
@@ -219,7 +221,7 @@ public sealed class JournalBundleTests
     /// <summary>A Service that led to two endpoints, and then to the pod alone.</summary>
     private static async Task<ServiceState> WriteServicesAsync(SampleJournal sample)
     {
-        var shop = new ServiceFrontend(1, "default", "shop", "http", PolicyPort.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 0,
+        var shop = new ServiceFrontend(1, "default", "shop", "http", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 0,
             [ServiceEndpoint.Parse("10.244.1.3:8080 local"), ServiceEndpoint.Parse("10.244.2.9:8080")]);
         ServicesChanged[] changes =
         [
@@ -230,7 +232,7 @@ public sealed class JournalBundleTests
             new("EndpointSlice default/shop-x7x changed", [], [2], [new EndpointsChanged(1, [], [ServiceEndpoint.Parse("10.244.2.9:8080")])]),
         ];
         var state = ServiceState.Empty;
-        await using var journal = SqliteNodeJournal.Open(sample.FileBeside(ServiceHistory.FileName));
+        await using var journal = SqliteNodeJournal.Open(sample.FileBeside(ServiceHistory.Name));
         foreach (var (i, change) in changes.Index())
         {
             var at = SampleNode.Start.AddSeconds(10 + i);

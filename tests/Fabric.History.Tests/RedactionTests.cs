@@ -1,13 +1,12 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Fabric.Actors;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Messages.Tests;
-using Fabric.Routing;
 
 namespace Fabric.History.Tests;
 
@@ -39,57 +38,29 @@ public sealed class RedactionTests
     public void An_address_that_a_learn_action_has_as_a_number_gets_it_too() => Assert.Equal(
         $"load:0x{IpAddress.Parse(_redaction.Redact("172.30.7.2")).Bits:x}->NXM_NX_TUN_IPV4_DST[]", _redaction.Redact("load:0xac1e0702->NXM_NX_TUN_IPV4_DST[]"));
 
+    public static TheoryData<string> StreamsOfNodes =>
+        [.. InstalledFeatures.Of<FeatureEvents>().Select(f => f.StreamKind).OfType<string>().Concat(["node", "node-networks", "tunnel"])
+            .Select(k => $"{k}/berlin")];
+
     [Theory]
-    [InlineData("node/berlin")]
-    [InlineData("node-networks/berlin")]
-    [InlineData("node-egress/berlin")]
-    [InlineData("node-routing/berlin")]
-    [InlineData("node-bgp/berlin")]
-    [InlineData("node-encryption/berlin")]
-    [InlineData("policies/berlin")]
-    [InlineData("services/berlin")]
-    [InlineData("tunnel/berlin")]
+    [MemberData(nameof(StreamsOfNodes))]
     public void A_stream_that_a_payload_names_gets_the_pseudonym_of_its_node(string stream)
     {
-        var snapshot = new Snapshot(new PersistenceId("bridge", "br-int"), 1, "state", default, Encoding.UTF8.GetBytes($$"""{"source":"{{stream}}"}"""));
-
-        var payload = Encoding.UTF8.GetString(_redaction.Snapshot(snapshot).Payload.Span);
+        var payload = Redact("cluster-event-observed/1", $$"""{"source":"{{stream}}"}""");
 
         Assert.Equal($$"""{"source":"{{stream.Replace("berlin", _redaction.Learn("node", "berlin"), StringComparison.Ordinal)}}"}""", payload);
     }
 
-    [Fact]
-    public void Routes_and_paths_keep_no_name_and_no_address()
-    {
-        var prefix = Cidr.Parse("192.0.2.80/32");
-        var routes = new BgpRoutesChanged([], [new BgpRoute(prefix, BgpRouteKind.LoadBalancerIP, "Service shop/till", 7)],
-            [new BgpWithdrawal(prefix, "Service shop/stock has no ready endpoint")]);
-        var session = new BgpSessionChanged(new BgpSession("tor", "192.0.2.1", 1, 2, BgpSession.Established, null, "up", 1, [prefix], default), false);
-        var paths = new RoutingChanged(RoutingMode.Hybrid, [new PeerRoute(new NodeName("berlin"), prefix, PathKind.Direct, null)], [prefix]);
-        byte[][] payloads =
-        [
-            JsonSerializer.SerializeToUtf8Bytes(routes, BgpJson.Default.BgpRoutesChanged),
-            JsonSerializer.SerializeToUtf8Bytes(session, BgpJson.Default.BgpSessionChanged),
-            JsonSerializer.SerializeToUtf8Bytes(paths, RoutingJson.Default.RoutingChanged),
-        ];
-
-        Assert.All(payloads, json => Assert.DoesNotMatch(@"shop|till|stock|berlin|192\.0\.2\.",
-            Encoding.UTF8.GetString(_redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "br-int"), 1, "state", default, json)).Payload.Span)));
-    }
-
     [Theory]
     [InlineData("members", "node")]
-    [InlineData("joined", "node")]
     [InlineData("former", "uid")]
-    [InlineData("assigned", "nodeUid")]
-    [InlineData("holdings", "nodeUid")]
     public void A_key_of_a_stored_cluster_state_gets_the_pseudonym_of_the_value_that_it_repeats(string map, string property)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(new JsonObject { [map] = new JsonObject { ["berlin.example"] = new JsonObject { [property] = "berlin.example" } } });
+        var state = new JsonObject { [map] = new JsonObject { ["berlin.example"] = new JsonObject { [property] = "berlin.example" } } };
 
-        var redacted = _redaction.Snapshot(new Snapshot(new PersistenceId("followed", "membership"), 1, "state", default, json));
+        var redacted = Redact("followed-membership/1", new JsonObject { ["state"] = state }.ToJsonString());
 
-        var (key, entry) = Assert.Single(JsonNode.Parse(redacted.Payload.Span)![map]!.AsObject());
+        var (key, entry) = Assert.Single(JsonNode.Parse(redacted)!["state"]![map]!.AsObject());
         Assert.DoesNotContain("berlin", key, StringComparison.Ordinal);
         Assert.Equal(key, $"{entry![property]}");
     }
@@ -107,9 +78,9 @@ public sealed class RedactionTests
             {
                 var planted =
                     Plant(JsonNode.Parse(json), text => string.Format(CultureInfo.InvariantCulture, form, Marker, text), plantsKeys: form == forms[1]);
-                var redacted =
-                    _redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, "state", default, JsonSerializer.SerializeToUtf8Bytes(planted)));
-                leaks.UnionWith(Regex.Matches(Encoding.UTF8.GetString(redacted.Payload.Span), $".{{0,30}}{Marker}").Select(leak => $"{file}: {leak}"));
+                // With the type that it was written from, and as a version would see it that does not know the manifest.
+                foreach (var manifest in (string[])[ManifestOf(file), "unknown/1"])
+                    leaks.UnionWith(Regex.Matches(Redact(manifest, planted!.ToJsonString()), $".{{0,30}}{Marker}").Select(leak => $"{file}: {leak}"));
             }
         }
         Assert.Empty(leaks);
@@ -135,13 +106,18 @@ public sealed class RedactionTests
     [Fact]
     public void A_selector_keeps_its_form_and_no_label_value()
     {
-        var json = """{"set":"pods app=web,tier in (db,cache) in namespace shop"}"""u8.ToArray();
-
-        var redacted = JsonNode.Parse(_redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, "state", default, json)).Payload.Span);
+        var redacted = JsonNode.Parse(Redact("policies-changed/1", """{"sets":[{"set":"pods app=web,tier in (db,cache) in namespace shop"}]}"""));
 
         Assert.Equal($"pods app={_redaction.RedactLabel("web")},tier in ({_redaction.RedactLabel("db")},{_redaction.RedactLabel("cache")}) "
-            + $"in namespace {_redaction.Learn("ns", "shop")}", $"{redacted!["set"]}");
+            + $"in namespace {_redaction.Learn("ns", "shop")}", $"{redacted!["sets"]![0]!["set"]}");
     }
+
+    private string Redact(string manifest, string json) => Encoding.UTF8.GetString(
+        _redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, manifest, default, Encoding.UTF8.GetBytes(json))).Payload.Span);
+
+    /// <summary>An event's fixture is named after its manifest. Those of stored journals begin with a version, and hold a node's state.</summary>
+    private static string ManifestOf(string file) =>
+        char.IsAsciiDigit(file[0]) ? NodeStateSnapshot.Manifest : Regex.Replace(file, @"[.-](\d+)\..*", "/$1");
 
     private static IEnumerable<(string File, string Json)> Fixtures([CallerFilePath] string self = "") =>
         from folder in (string[])["../Fabric.Messages.Tests/Fixtures", "../Fabric.Cluster.Tests/Fixtures", "Stored/Journals"]

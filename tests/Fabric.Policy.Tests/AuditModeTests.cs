@@ -59,5 +59,5 @@ public sealed class AuditModeTests
     }
 
     private PolicyOutcome WouldBe(string source) => new PolicyJudge(_cluster.State).Judge(_cluster.Policies.Audited().Pods[Db], PolicyDirection.Ingress,
-        new PolicyConnection(IpAddress.Parse(source), IpAddress.Parse("10.244.0.6"), PolicyPort.Tcp, 80)).Outcome;
+        new ConnectionTuple(IpAddress.Parse(source), IpAddress.Parse("10.244.0.6"), PortRange.Tcp, 80)).Outcome;
 }

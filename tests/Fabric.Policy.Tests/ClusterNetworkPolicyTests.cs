@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Fabric.Kubernetes;
-using Fabric.Messages;
 using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests;
@@ -11,7 +11,7 @@ public sealed class IncrementalTests
     private readonly RandomObjects _random = new(new Random(4711));
     private readonly Dictionary<PolicyRef, PolicyDefinition> _policies = [];
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = [];
-    private readonly Dictionary<(string, string), PolicyPod?> _pods = [];
+    private readonly Dictionary<(string, string), PodInfo?> _pods = [];
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _nodes = [];
     private readonly Dictionary<string, NetworkName> _attachments = [];
     private readonly NodePolicies _node = new();
@@ -70,21 +70,21 @@ public sealed class IncrementalTests
             SetAttachment(attachment, _random.Chance(70) ? new NetworkName(_random.One(["red", "blue"])) : null);
     }
 
-    private void SetPod(PolicyPod pod)
+    private void SetPod(PodInfo pod)
     {
         _pods[(pod.Namespace, pod.Name)] = pod;
         _node.SetPod(pod);
         _peers.SetPod(pod);
     }
 
-    private void RemovePod(PolicyPod pod)
+    private void RemovePod(PodInfo pod)
     {
         _pods.Remove((pod.Namespace, pod.Name));
         _node.RemovePod(pod.Namespace, pod.Name);
         _peers.RemovePod(pod.Namespace, pod.Name);
     }
 
-    private void Close(PolicyPod pod)
+    private void Close(PodInfo pod)
     {
         _pods[(pod.Namespace, pod.Name)] = null;
         _node.Close(pod.Namespace, pod.Name);

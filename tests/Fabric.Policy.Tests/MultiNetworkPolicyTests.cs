@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using static Fabric.Policy.Tests.TestCluster;
 
@@ -100,6 +101,6 @@ public sealed class MultiNetworkPolicyTests
         Assert.Equal(("metadata.annotations[k8s.v1.cni.cncf.io/policy-for]", value), (problem.Field, problem.Value));
     }
 
-    private static PolicyPod On(PolicyPod pod, string attachment, string address) =>
+    private static PodInfo On(PodInfo pod, string attachment, string address) =>
         pod with { Networks = ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty.Add(attachment, [IpAddress.Parse(address)]) };
 }

@@ -1,4 +1,3 @@
-using Fabric.Messages;
 using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;

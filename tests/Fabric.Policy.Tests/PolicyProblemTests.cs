@@ -79,8 +79,8 @@ public sealed class PolicyProblemTests
         Assert.Equal(2, policy.Problems.Length);
         var rule = Assert.Single(policy.Rules);
         Assert.Equal("pods in namespace shop", Assert.Single(rule.Peers!.Selectors).ToString());
-        Assert.Equal([new PolicyPort(PolicyPort.Tcp, 80)], rule.Ports!.Numbers.AsEnumerable());
-        Assert.Equal([new PortName("http", PolicyPort.Tcp)], rule.Ports.Names.AsEnumerable());
+        Assert.Equal([new PortRange(PortRange.Tcp, 80)], rule.Ports!.Numbers.AsEnumerable());
+        Assert.Equal([new PortName("http", PortRange.Tcp)], rule.Ports.Names.AsEnumerable());
     }
 
     [Theory]

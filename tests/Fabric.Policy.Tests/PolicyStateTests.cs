@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests;
@@ -10,9 +9,9 @@ public sealed class PolicyStateTests
     private static readonly PolicyRef Db = new("NetworkPolicy", "default", "db");
 
     private static readonly PolicyRule Rule = new(7, Db, "ingress[0]", PolicyDirection.Ingress, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept,
-        null, ["pods app=web"], [new PolicyPort(PolicyPort.Tcp, 5432)]);
+        null, ["pods app=web"], [new PortRange(PortRange.Tcp, 5432)]);
 
-    private static readonly PodPolicies Pod = new("default", "db-0", null, false, true, false, [new AppliedRule(7), new AppliedRule(8, new PolicyPort(17, 53))]);
+    private static readonly PodPolicies Pod = new("default", "db-0", null, false, true, false, [new AppliedRule(7), new AppliedRule(8, new PortRange(17, 53))]);
 
     [Fact]
     public void A_change_is_the_same_after_the_journal()
@@ -45,14 +44,14 @@ public sealed class PolicyStateTests
     [InlineData("tcp/80")]
     [InlineData("udp/8000-8010")]
     [InlineData("sctp")]
-    public void Ports_are_read_as_they_are_written(string text) => Assert.Equal(text, PolicyPort.Parse(text).ToString());
+    public void Ports_are_read_as_they_are_written(string text) => Assert.Equal(text, PortRange.Parse(text).ToString());
 
     [Theory]
     [InlineData("icmp/1")]
     [InlineData("tcp/")]
     [InlineData("tcp/9-8")]
     [InlineData("tcp/65536")]
-    public void Other_ports_are_refused(string text) => Assert.False(PolicyPort.TryParse(text, null, out _));
+    public void Other_ports_are_refused(string text) => Assert.False(PortRange.TryParse(text, null, out _));
 
     private static PolicyPeer Peer(string text) => PolicyPeer.Parse(text);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests;
@@ -27,15 +28,15 @@ internal sealed class RandomObjects(Random random)
         return labels;
     }
 
-    public PolicyPod Pod()
+    public PodInfo Pod()
     {
         var address = IpAddress.Parse($"10.0.0.{random.Next(32)}");
         var ports = new List<NamedPort>();
         if (Chance(50))
-            ports.Add(new NamedPort("http", new PolicyPort(PolicyPort.Tcp, One<ushort>([80, 8080]))));
+            ports.Add(new NamedPort("http", new PortRange(PortRange.Tcp, One<ushort>([80, 8080]))));
         if (Chance(30))
-            ports.Add(new NamedPort("dns", new PolicyPort(One([PolicyPort.Tcp, PolicyPort.Udp]), 53)));
-        var pod = new PolicyPod(Namespace(), One(["p", "q", "r", "s"]), Labels(), Chance(90) ? [address] : [], [.. ports]) { IsHostNetwork = Chance(5) };
+            ports.Add(new NamedPort("dns", new PortRange(One([PortRange.Tcp, PortRange.Udp]), 53)));
+        var pod = new PodInfo(Namespace(), One(["p", "q", "r", "s"]), Labels(), Chance(90) ? [address] : [], [.. ports]) { IsHostNetwork = Chance(5) };
         return Chance(40) ? pod with { Networks = pod.Networks.Add(Attachment(), [IpAddress.Parse($"192.168.0.{random.Next(32)}")]) } : pod;
     }
 

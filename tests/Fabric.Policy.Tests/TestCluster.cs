@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests;
@@ -9,7 +9,7 @@ namespace Fabric.Policy.Tests;
 /// <summary>A cluster whose pods are all on one node, and whose connections are judged by the state that its policies lead to.</summary>
 internal sealed class TestCluster
 {
-    private readonly SortedDictionary<string, PolicyPod> _pods = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PodInfo> _pods = new(StringComparer.Ordinal);
     private readonly List<PeerNode> _nodes = [];
     private long _sequenceNr;
 
@@ -38,12 +38,12 @@ internal sealed class TestCluster
     /// <param name="name"><c>namespace/name</c>.</param>
     /// <param name="addresses">Separated by commas.</param>
     /// <param name="ports"><c>http=tcp/8080,dns=udp/53</c>.</param>
-    public static PolicyPod PodOf(string name, string labels, string addresses, string ports = "") => new(
+    public static PodInfo PodOf(string name, string labels, string addresses, string ports = "") => new(
         name.Split('/')[0],
         name.Split('/')[1],
         Labels(labels),
         [.. addresses.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(a => IpAddress.Parse(a))],
-        [.. ports.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(p => new NamedPort(p.Split('=')[0], PolicyPort.Parse(p.Split('=')[1])))]);
+        [.. ports.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(p => new NamedPort(p.Split('=')[0], PortRange.Parse(p.Split('=')[1])))]);
 
     public TestCluster Namespace(string name, string labels)
     {
@@ -55,7 +55,7 @@ internal sealed class TestCluster
     /// <inheritdoc cref="PodOf"/>
     public TestCluster Pod(string name, string labels, string addresses, string ports = "") => Pod(PodOf(name, labels, addresses, ports));
 
-    public TestCluster Pod(PolicyPod pod)
+    public TestCluster Pod(PodInfo pod)
     {
         _pods[$"{pod.Namespace}/{pod.Name}"] = pod;
         Policies.SetPod(pod);
@@ -115,8 +115,8 @@ internal sealed class TestCluster
     {
         Settle();
         var (source, destination) = (AddressOf(from, network), AddressOf(to, network));
-        return Allows(PolicyDirection.Egress, from, destination, PolicyPort.Parse(port), network)
-            && Allows(PolicyDirection.Ingress, to, source, PolicyPort.Parse(port), network);
+        return Allows(PolicyDirection.Egress, from, destination, PortRange.Parse(port), network)
+            && Allows(PolicyDirection.Ingress, to, source, PortRange.Parse(port), network);
     }
 
     private static ObjectMeta Meta(string name) => new(name.Split('/')[1], name.Split('/')[0]);
@@ -131,7 +131,7 @@ internal sealed class TestCluster
     }
 
     /// <summary>The pod's tiers one after the other, as ADR 17 and the API's description have them.</summary>
-    private bool Allows(PolicyDirection direction, string name, IpAddress other, PolicyPort port, NetworkName? network)
+    private bool Allows(PolicyDirection direction, string name, IpAddress other, PortRange port, NetworkName? network)
     {
         var key = network is null ? name : $"{name}@{network}";
         if (!State.Pods.TryGetValue(key, out var pod))
@@ -148,7 +148,7 @@ internal sealed class TestCluster
         return matching.Find(r => r.Tier == PolicyTier.Baseline) is not { Action: PolicyAction.Deny };
     }
 
-    private bool Matches(PolicyRule rule, PolicyPort? ownPort, IpAddress other, PolicyPort port)
+    private bool Matches(PolicyRule rule, PortRange? ownPort, IpAddress other, PortRange port)
     {
         var isIngress = rule.Direction == PolicyDirection.Ingress;
         if (rule.HasPortsOfPods ? isIngress && ownPort != port : rule.Ports is { } ports && !ports.Any(p => p.Contains(port.Protocol, port.First)))

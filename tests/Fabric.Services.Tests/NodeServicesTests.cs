@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Kubernetes;
-using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Services.Agent;
 
 namespace Fabric.Services.Tests;
 
 public sealed class NodeServicesTests
 {
-    private readonly NodeServices _services = new(ServiceState.Empty);
+    private readonly ServiceTable _services = new(ServiceState.Empty);
     private ServiceState _state = ServiceState.Empty;
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class NodeServicesTests
             .. Enumerable.Range(0, ServiceFrontend.MostEndpoints).Select(i => new EndpointDefinition(first.Plus((UInt128)i), EndpointTraits.IsReady)),
             new EndpointDefinition(IpAddress.Parse("10.244.1.5"), EndpointTraits.IsReady | EndpointTraits.IsHere),
         ];
-        _services.SetSlice("shop", "web-4", new SliceDefinition("web", false, [new PortDefinition("http", PolicyPort.Tcp, 8080)], many));
+        _services.SetSlice("shop", "web-4", new SliceDefinition("web", false, [new PortDefinition("http", PortRange.Tcp, 8080)], many));
         Settle();
         var endpoints = Assert.Single(_state.Frontends).Endpoints;
         Assert.Equal(ServiceFrontend.MostEndpoints, endpoints.Length);
@@ -163,7 +163,7 @@ public sealed class NodeServicesTests
         Settle();
         _services.SetService("shop", "s3", null);
         Settle();
-        var restarted = new NodeServices(_state);
+        var restarted = new ServiceTable(_state);
         restarted.SetService("shop", "s4", Read("""{"metadata": {}, "spec": {"clusterIPs": ["10.96.0.4"], "ports": [{"port": 80}]}}"""));
         Assert.NotNull(restarted.Update(_state).Find(4));
     }

@@ -1,6 +1,6 @@
 using Fabric.Kubernetes;
-using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Services.Agent;
 
 namespace Fabric.Services.Tests;
 
@@ -17,7 +17,7 @@ public sealed class RandomServicesTests
     {
         var random = new Random(seed);
         var cluster = new RandomCluster(random);
-        var (state, services) = (ServiceState.Empty, new NodeServices(ServiceState.Empty));
+        var (state, services) = (ServiceState.Empty, new ServiceTable(ServiceState.Empty));
         var journalled = state;
         var ids = new Dictionary<string, uint>();
         for (var step = 1; step <= 150; step++)
@@ -48,9 +48,9 @@ public sealed class RandomServicesTests
 
     private static string Text(SortedSet<string>? endpoints) => endpoints is null ? "nobody" : string.Join(", ", endpoints);
 
-    private static NodeServices Restarted(ServiceState state, RandomCluster cluster)
+    private static ServiceTable Restarted(ServiceState state, RandomCluster cluster)
     {
-        var services = new NodeServices(state);
+        var services = new ServiceTable(state);
         foreach (var (name, slice) in cluster.Slices)
             Tell(services, (null, slice, name, true));
         foreach (var (name, service) in cluster.Services)
@@ -58,7 +58,7 @@ public sealed class RandomServicesTests
         return services;
     }
 
-    private static void Tell(NodeServices services, (ServiceObject? Service, EndpointSliceObject? Slice, string Name, bool IsSlice) change)
+    private static void Tell(ServiceTable services, (ServiceObject? Service, EndpointSliceObject? Slice, string Name, bool IsSlice) change)
     {
         if (change.IsSlice)
             services.SetSlice("default", change.Name, change.Slice is { } slice ? Reader.Read(slice) : null);
@@ -68,7 +68,7 @@ public sealed class RandomServicesTests
 
     private static SortedSet<string>? Answer(ServiceState state, Question asked)
     {
-        var protocol = asked.Protocol == "UDP" ? PolicyPort.Udp : PolicyPort.Tcp;
+        var protocol = asked.Protocol == "UDP" ? PortRange.Udp : PortRange.Tcp;
         var address = asked.Address is { } text ? IpAddress.Parse(text) : (IpAddress?)null;
         var frontend = state.Frontends.SingleOrDefault(f => f.Protocol == protocol && f.IsV6 == asked.IsV6
             && (address is { } at ? f.Port == asked.Port && f.Addresses.Any(a => a.Address == at) : f.NodePort == asked.Port));

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Services.Tests;
@@ -7,7 +6,7 @@ namespace Fabric.Services.Tests;
 public sealed class ServiceStateTests
 {
     private static readonly ServiceFrontend Web = new(
-        300, "shop", "web", "http", PolicyPort.Tcp, 80, [ServiceAddress.Parse("10.96.0.10"), ServiceAddress.Parse("loadbalancer 192.0.2.8")], 30080,
+        300, "shop", "web", "http", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.10"), ServiceAddress.Parse("loadbalancer 192.0.2.8")], 30080,
         [ServiceEndpoint.Parse("10.244.1.5:8080 local"), ServiceEndpoint.Parse("10.244.2.5:8080")])
     {
         AffinitySeconds = 10800,

@@ -8,9 +8,9 @@ public sealed partial class NamespaceTests
     /// <summary>Each layer may use only those before it, and what lies beside the layers may use none. CONTRIBUTING.md says what belongs where.</summary>
     private static readonly SortedDictionary<string, string[]> Layers = new(StringComparer.Ordinal)
     {
-        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile", "Policies", "Services", "Egress", "Traffic"],
+        ["Fabric.Datapath"] = ["Pipeline", "Drivers", "Reconcile"],
         ["Fabric.Agent"] = ["Base", "Options", "Mtu", "Cluster", "Remoting", "Endpoints", "CniSpec", "CniServer", "Kubernetes", "Features"],
-        ["Fabric.Node"] = ["Addresses", "Compatibility", "Connections", "Traffic", "Policies", "Services", "Egress", "Bgp", "Install", "Checks", "Agent"],
+        ["Fabric.Node"] = ["Install", "Checks", "Agent"],
     };
 
     private readonly Findings _findings = new();

@@ -14,15 +14,11 @@ public sealed class ProjectTests
         ["Fabric.Kubernetes"] = ["Fabric.Messages", "Fabric.Actors"],
         ["Fabric.Cluster"] = ["Fabric.Messages", "Fabric.Actors", "Fabric.Kubernetes"],
         ["Fabric.Remoting"] = ["Fabric.Messages", "Fabric.Actors", "Fabric.Kubernetes", "Fabric.Cluster"],
-        ["Fabric.Policy"] = ["Fabric.Messages", "Fabric.Kubernetes", "Fabric.Entities"],
-        ["Fabric.Services"] = ["Fabric.Messages", "Fabric.Kubernetes", "Fabric.Entities", "Fabric.Ovs"],
         ["Fabric.Ovs"] = [],
         ["Fabric.Linux"] = [],
         ["Fabric.Entities"] = ["Fabric.Messages", "Fabric.Actors"],
-        ["Fabric.History"] =
-            ["Fabric.Messages", "Fabric.Actors", "Fabric.Cluster", "Fabric.Entities", "Fabric.Policy", "Fabric.Services", "Fabric.Ovs", "Fabric.Linux"],
-        ["Fabric.Datapath"] =
-            ["Fabric.Messages", "Fabric.Actors", "Fabric.Entities", "Fabric.Policy", "Fabric.Services", "Fabric.History", "Fabric.Ovs", "Fabric.Linux"],
+        ["Fabric.History"] = ["Fabric.Messages", "Fabric.Actors", "Fabric.Cluster", "Fabric.Entities", "Fabric.Ovs", "Fabric.Linux"],
+        ["Fabric.Datapath"] = ["Fabric.Messages", "Fabric.Actors", "Fabric.Entities", "Fabric.History", "Fabric.Ovs", "Fabric.Linux"],
         ["Fabric.Agent"] = ["Fabric.Datapath", "Fabric.Remoting"],
         ["Fabric.CommandLine"] = ["Fabric.History"],
         ["Fabric.Node"] = ["Fabric.Agent", AllFeatures],

@@ -61,3 +61,10 @@ public enum StreamKind
     /// <summary>Written after the fact. No effect waits for it: when it can't be written, work goes on and the gap is recorded.</summary>
     Record,
 }
+
+public static class EntityStates
+{
+    /// <summary>The manifest and the form of an entity's snapshots.</summary>
+    public static (string Manifest, JsonTypeInfo Json) StoredState<TState>(this IEntity<TState> entity)
+        where TState : class => (entity.StateManifest, entity.StateJson);
+}

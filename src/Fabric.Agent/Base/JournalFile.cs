@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Base;
 
 /// <summary>Opens the node's journal; a damaged one is kept beside and a new one is begun.</summary>
-internal static class JournalFile
+public static class JournalFile
 {
     /// <returns>The journal, and the event that tells of a replacement if there was one.</returns>
     /// <exception cref="AgentException">The journal was written by a newer version, or can't be opened at all.</exception>

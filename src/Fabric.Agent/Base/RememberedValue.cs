@@ -5,7 +5,7 @@ namespace Fabric.Agent.Base;
 
 /// <summary>A JSON file in the state directory with something read from the Kubernetes API, for a start while the API server is down.</summary>
 /// <param name="what">Names the value in messages.</param>
-internal sealed class RememberedValue<T>(string path, JsonTypeInfo<T> json, string what, Action<string> report)
+public sealed class RememberedValue<T>(string path, JsonTypeInfo<T> json, string what, Action<string> report)
 {
     /// <returns>False if the file is missing or damaged.</returns>
     public bool TryRead(out T value)

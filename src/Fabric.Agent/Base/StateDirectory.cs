@@ -67,9 +67,6 @@ public sealed class StateDirectory : IDisposable
 
     private string ConfirmedBootPath => System.IO.Path.Combine(Path, "confirmed-boot");
 
-    /// <summary>The journal of what the node serves for Services.</summary>
-    public string ServicesPath => System.IO.Path.Combine(Path, Fabric.History.ServiceHistory.FileName);
-
     public const string JournalName = "journal.db";
 
     public string JournalPath => System.IO.Path.Combine(Path, JournalName);

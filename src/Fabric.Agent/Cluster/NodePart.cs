@@ -183,7 +183,6 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             [new VtepMesh.Command.Open(node.Network, options.Vni, options.Overlay, options.OverlayPort)])
         {
             Streams = node.Streams, FinalizeAfter = options.FinalizeAfter, ServiceCidrs = options.ServiceCidrs,
-            IgnoresExcludeLabel = options.IgnoresExcludeLabel,
         };
     }
 }

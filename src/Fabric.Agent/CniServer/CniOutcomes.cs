@@ -9,7 +9,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Translates an attachment's state or refusal into the result or error of an ADD.</summary>
-internal static class CniOutcomes
+public static class CniOutcomes
 {
     /// <summary>Refuses an MTU with which the pod can't have the addresses that it is to get.</summary>
     public static CniError? MtuFault(PortEvent.AttachmentRequested wanted, CniRequest request) =>

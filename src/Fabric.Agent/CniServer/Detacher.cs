@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
-internal sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)
+public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)
 {
     private const string SwitchAway = "Open vSwitch does not answer; the detachment continues when it answers again";
 

@@ -17,7 +17,7 @@ public interface IAddStep
     }
 }
 
-internal static class AddSteps
+public static class AddSteps
 {
     /// <returns>The first step's refusal, or null.</returns>
     public static async ValueTask<CniError?> PrepareAsync(this IEnumerable<IAddStep> steps, CniRequest request, CancellationToken cancellationToken)

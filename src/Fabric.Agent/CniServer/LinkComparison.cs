@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Finds how a pod's interface differs from the result of its ADD.</summary>
-internal static class LinkComparison
+public static class LinkComparison
 {
     /// <summary>
     /// Compares the pod's interface with prevResult where that has a value: a later plugin of the list may have changed MAC and routes on purpose.

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
-internal static class PortRequests
+public static class PortRequests
 {
     /// <summary>The runtime gives up after a few minutes; an attachment has its own, shorter deadline.</summary>
     public static readonly TimeSpan Timeout = Port.AttachWithin + TimeSpan.FromSeconds(5);

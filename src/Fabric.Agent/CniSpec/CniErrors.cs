@@ -141,7 +141,7 @@ public static class CniErrors
     public static CniError Unclassified(string cause, CorrelationId correlation) =>
         Make(CniErrorCode.Unclassified, $"unexpected failure of the fabric agent: {cause}; please report it", correlation);
 
-    internal static CniError Make(CniErrorCode code, string message, CorrelationId correlation, string more = "") =>
+    public static CniError Make(CniErrorCode code, string message, CorrelationId correlation, string more = "") =>
         new(code, message, more.Length == 0 ? $"correlation {correlation}" : $"correlation {correlation}; {more}");
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

@@ -6,7 +6,7 @@ namespace Fabric.Agent.CniSpec;
 
 /// <summary>Thrown when a JSON member is not what it must be; caught inside this folder, where it becomes an error's
 /// text.</summary>
-internal sealed class CniJsonException(string key, string? value, string rule)
+public sealed class CniJsonException(string key, string? value, string rule)
     : Exception($"{key} = {value ?? "nothing"} must be {rule}")
 {
     public string Key { get; } = key;
@@ -19,7 +19,7 @@ internal sealed class CniJsonException(string key, string? value, string rule)
 
 /// <summary>Reads members of a JSON object strictly; null stands for a missing member, as in encoding/json.</summary>
 /// <remarks>In every method <c>path</c> goes in front of the member's name in messages.</remarks>
-internal static class CniJson
+public static class CniJson
 {
     /// <summary>The member, or null if it is missing or null.</summary>
     public static JsonElement? Member(JsonElement json, string name) =>

@@ -131,7 +131,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
 }
 
 /// <summary>Which MAC addresses a pod may ask for.</summary>
-internal static class MacRule
+public static class MacRule
 {
     public const string Text = "a unicast MAC address like 02:00:00:00:00:01";
 

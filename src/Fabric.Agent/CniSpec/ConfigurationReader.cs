@@ -129,7 +129,7 @@ public class ConfigurationReader
         : throw CniJson.Wrong(key, json, "IP addresses, with or without a prefix length");
 
     // As in ovs-cni, keys under args.cni match in upper and lower case, and values of another type are ignored.
-    internal static JsonElement? FromArgsCni(JsonElement? cniArgs, string name)
+    public static JsonElement? FromArgsCni(JsonElement? cniArgs, string name)
     {
         if (cniArgs is not { } json)
             return null;

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Fabric.Agent.Endpoints;
 
 /// <summary>Writes the answer to a query for events, one line for each event. With follow=true it does not end.</summary>
-internal sealed class EventStream(INodeJournal journal, EventCatalog catalog, EventQuery query, EventFilter filter)
+public sealed class EventStream(INodeJournal journal, EventCatalog catalog, EventQuery query, EventFilter filter)
 {
     private const int FlushBytes = 16 * 1024;
 

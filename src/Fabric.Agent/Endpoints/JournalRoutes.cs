@@ -66,8 +66,7 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
             foreach (var left in Directory.GetFiles(Path.GetDirectoryName(bundle)!, $"{Path.GetFileName(bundle)}*"))
                 File.Delete(left);
             // The copy, and the same compressed. A full disk would keep pods from being attached.
-            var services = SymbolicLinks.Follow(Path.Combine(Path.GetDirectoryName(path)!, ServiceHistory.FileName));
-            var room = 3 * (SymbolicLinks.Follow(path).Length + (services.Exists ? services.Length : 0));
+            var room = 3 * FeatureJournal.All.Select(own => own.PathBeside(path)).Prepend(path).Select(SymbolicLinks.Follow).Sum(f => f.Exists ? f.Length : 0);
             if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < room)
                 throw new AdminException(503, $"a copy of the journal needs {room >> 20} MiB of free space beside {path}, and there is less");
             await using (var history = await NodeHistory.OpenAsync(path, cancellationToken))

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Repeats writes to the Kubernetes API: at an interval, or with backoff while they fail. A failure that repeats is logged once.</summary>
-internal sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog log)
+public sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog log)
 {
     private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _failure;

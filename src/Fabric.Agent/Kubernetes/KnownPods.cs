@@ -3,8 +3,8 @@ using Fabric.Actors;
 using Fabric.Agent.CniSpec;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -80,7 +80,7 @@ public sealed record PodNote(string Namespace, string Name, string Uid, string? 
     public bool HasEnded { get; init; }
 
     /// <summary>What policies see of it; null in tests that need none.</summary>
-    public PolicyPod? Seen { get; init; }
+    public PodInfo? Seen { get; init; }
 
     public static PodNote Of(PodObject pod)
     {
@@ -90,15 +90,15 @@ public sealed record PodNote(string Namespace, string Name, string Uid, string? 
         {
             Version = metadata.ResourceVersion ?? "",
             HasPodNetwork = pod.Spec?.HostNetwork != true && pod.Status is { Phase: "Running", PodIP.Length: > 0 } && metadata.DeletionTimestamp is null,
-            HasEnded = PolicyPodReader.HasEnded(pod),
-            Seen = PolicyPodReader.Read(pod),
+            HasEnded = PodInfoReader.HasEnded(pod),
+            Seen = PodInfoReader.Read(pod),
         };
     }
 
     /// <summary>What there is to know of a container's pod that the API does not have.</summary>
     public static PodNote Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
     {
-        Seen = new PolicyPod(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
+        Seen = new PodInfo(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
     };
 
     /// <summary>

@@ -35,6 +35,7 @@ internal static class KubernetesFeature
             return new PodsLeftBehind(() => pods.All, s.GetRequiredService<AgentLog>());
         }).AddFacts<PodsLeftBehind>()
         .AddPart<KubernetesReports>()
+        .AddSingleton(RefusableKind.Of(PodObject.Resource)).AddSingleton(RefusableKind.Of(NetworkObject.Resource))
         .AddPart(s =>
         {
             var reconciler = s.GetRequiredService<Reconciler>();

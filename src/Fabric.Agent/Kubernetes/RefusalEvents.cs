@@ -4,13 +4,13 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Writes an Event on each object whose flows this node's Open vSwitch refuses, or on the Node if the API has no such object.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<ImmutableArray<FlowRefusal>> refusals, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<ImmutableArray<FlowRefusal>> refusals,
+    IEnumerable<RefusableKind> kinds, TimeProvider time, AgentLog log) : IAgentPart
 {
     public const string Reason = "FabricFlowsRefused";
 
@@ -33,7 +33,8 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
             try
             {
                 // kubectl describe finds a Node's Events by its name as the uid too.
-                var about = await FindAsync(refusal, cancellationToken) ?? new InvolvedObject("v1", "Node", node.Value, null, node.Value);
+                var about = (kinds.FirstOrDefault(k => k.Kind == refusal.Kind) is { } kind ? await kind.FindAsync(api, refusal, cancellationToken) : null)
+                    ?? new InvolvedObject("v1", "Node", node.Value, null, node.Value);
                 await FaultEvent.WriteAsync(api, node, about, Reason, $"On node {node}, {refusal}", time.GetUtcNow(), cancellationToken);
             }
             catch (KubernetesException e)
@@ -46,32 +47,26 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
         }
         return true;
     }
+}
 
-    private async Task<InvolvedObject?> FindAsync(FlowRefusal refusal, CancellationToken cancellationToken)
+/// <summary>A kind of object that flows are made for, so that it gets the Event if they are refused. Features register theirs.</summary>
+/// <param name="FindAsync">Gives null if the object is gone.</param>
+public sealed record RefusableKind(string Kind, Func<IKubernetesApi, FlowRefusal, CancellationToken, Task<InvolvedObject?>> FindAsync)
+{
+    public static RefusableKind Of<T>(ResourceKind<T> kind)
+        where T : class, IApiObject => new(kind.Kind, async (api, refusal, cancellationToken) =>
     {
-        return await InAsync(PodObject.Resource) ?? await InAsync(ServiceObject.Resource) ?? await InAsync(NetworkObject.Resource)
-            ?? await InAsync(NetworkPolicyObject.Resource) ?? await InAsync(ClusterNetworkPolicyObject.Resource)
-            ?? await InAsync(MultiNetworkPolicyObject.Resource);
-
-        // The agent may list all of these kinds, but not get all.
-        async Task<InvolvedObject?> InAsync<T>(ResourceKind<T> kind)
-            where T : class, IApiObject
+        try
         {
-            if (kind.Kind != refusal.Kind)
-                return null;
-            try
-            {
-                var named = new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}");
-                var page = await api.ListAsync(kind, named, 1, null, null, cancellationToken);
-                return page.Items is [var found, ..]
-                    ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid)
-                    : null;
-            }
-            catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
-            {
-                // The cluster does not have this custom resource.
-                return null;
-            }
+            // The agent may list all of these kinds, but not get all.
+            var named = new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}");
+            var page = await api.ListAsync(kind, named, 1, null, null, cancellationToken);
+            return page.Items is [var found, ..] ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid) : null;
         }
-    }
+        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+        {
+            // The cluster does not have this custom resource.
+            return null;
+        }
+    });
 }

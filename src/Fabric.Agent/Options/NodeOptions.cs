@@ -39,8 +39,6 @@ public sealed record NodeOptions
     /// <summary>Empty if the addresses are determined at start.</summary>
     public required ImmutableArray<IpAddress> UnderlayAddresses { get; init; }
 
-    public BgpOptions Bgp { get; init; } = BgpOptions.Off;
-
     public required OverlayKind Overlay { get; init; }
 
     /// <summary>0 for GRE, which has none.</summary>
@@ -56,34 +54,8 @@ public sealed record NodeOptions
     /// <summary>The key of the taint to remove; null removes none.</summary>
     public required string? StartupTaint { get; init; }
 
-    /// <summary>The resources of the Node that stand for bridges; null writes none.</summary>
-    public required BridgeResources? BridgeResources { get; init; }
-
-    /// <summary>Whether the cluster's policies hold for this node's pods. Without the Kubernetes API there are none.</summary>
-    public bool FollowsPolicies { get; init; }
-
-    public LoggedDrops LoggedDrops { get; init; }
-
-    /// <summary>Null if flow records are off.</summary>
-    public FlowRecordOptions? FlowRecords { get; init; }
-
-    /// <summary>For whom the node's flows translate connections to Services.</summary>
+    /// <summary>For whom the node's flows translate connections to Services. A feature that replaces kube-proxy sets it.</summary>
     public ServiceScope Services { get; init; }
-
-    /// <summary>Which of the node's addresses have node ports, where the bridge serves these; empty: all.</summary>
-    public ImmutableArray<Cidr> NodePortCidrs { get; init; } = [];
-
-    /// <summary>Whether the node also reaches them at 127.0.0.0/8.</summary>
-    public bool HasLocalhostNodePorts { get; init; }
-
-    /// <summary>The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0: the table's settings are left alone.</summary>
-    public int MinConntrackEntries { get; init; }
-
-    /// <summary>Whether to reach the nodes that run k-vswitch.</summary>
-    public bool HasVSwitchPeers { get; init; }
-
-    /// <summary>Whether to reach the nodes that run flannel.</summary>
-    public bool HasFlannelPeers { get; init; }
 
     /// <summary>ADDRESS:PORT of each sFlow collector.</summary>
     public ImmutableArray<string> SFlowTargets { get; init; } = [];
@@ -114,12 +86,6 @@ public sealed record NodeOptions
 
     public required IPEndPoint? HealthAddress { get; init; }
 
-    /// <summary>That of kube-proxy, which cloud load balancers ask by default.</summary>
-    public const int ServiceHealthPort = 10256;
-
-    /// <summary>Where load balancers ask for the node's health; null: nowhere.</summary>
-    public required IPEndPoint? ServiceHealthAddress { get; init; }
-
     /// <summary>Whether this agent takes part in the cluster of agents.</summary>
     public required bool UsesRemoting { get; init; }
 
@@ -138,9 +104,6 @@ public sealed record NodeOptions
 
     public required TimeSpan Quarantine { get; init; }
 
-    /// <summary>Whether nodes that a label excludes from external load balancers announce LoadBalancer IPs too.</summary>
-    public bool IgnoresExcludeLabel { get; init; }
-
     public required bool RepairsDrift { get; init; }
 
     /// <summary>How often the bridge's flows are read and compared even if nothing has happened.</summary>
@@ -154,6 +117,12 @@ public sealed record NodeOptions
     /// <summary>Whether the node tries to reach peers without encapsulation. It does not while a feature wraps the tunnels.</summary>
     public bool RoutesDirectly { get => field && OuterEncapsulation is null; init; }
 
+    /// <summary>Whether some nodes run another network plugin. A feature that reaches them sets it.</summary>
+    public bool HasForeignPeers { get; init; }
+
+    /// <summary>Whether those nodes drop tunnel packets over IPv6 that have no UDP checksum.</summary>
+    public bool NeedsTunnelChecksums { get; init; }
+
     /// <summary>What wraps the overlay's packets once more; null if nothing does.</summary>
     public IEncapsulation? OuterEncapsulation => OfFeatures.Values.OfType<IEncapsulation>().SingleOrDefault(outer => outer.IsOn);
 
@@ -164,15 +133,4 @@ public sealed record NodeOptions
     /// <summary>These options, with a feature's added or replaced.</summary>
     public NodeOptions With<T>(T feature)
         where T : class => this with { OfFeatures = OfFeatures.SetItem(typeof(T), feature) };
-}
-
-/// <summary>Which of the packets that policies drop are logged.</summary>
-public enum LoggedDrops
-{
-    /// <summary>Those of isolated pods whose Namespace has an annotation, and those that a ClusterNetworkPolicy with one denies.</summary>
-    Annotated,
-
-    All,
-
-    Off,
 }

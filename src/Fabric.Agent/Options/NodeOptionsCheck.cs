@@ -31,38 +31,12 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             NodePrefixLength = PrefixLength("node-prefix-length", 8, 30, clusterCidrs.FirstOrDefault(c => !c.IsV6)),
             NodePrefixLengthV6 = PrefixLength("node-prefix-length-v6", 16, 120, clusterCidrs.FirstOrDefault(c => c.IsV6)),
             UnderlayAddresses = _values.Addresses("underlay-address"),
-            Bgp = new BgpOptions(Enum.Parse<BgpSpeakerKind>(_values.OneOf("bgp", "off", "frr", "kernel"), ignoreCase: true), _values.AbsolutePath("bgp-dir"), _values.Number("bgp-table", 1, 252)),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
             ServiceCidrs = _values.Cidrs("service-cidr", required: false),
             NoMasqueradeCidrs = _values.Cidrs("no-masquerade-cidr", required: false),
             Kubernetes = Kubernetes(store),
             StartupTaint = raw.Text("startup-taint") is { Length: > 0 } taint ? taint : null,
-            BridgeResources = Bridges(),
-            FollowsPolicies = _values.IsOn("network-policy"),
-            Services = _values.OneOf("services", "off", "pods", "all") switch
-            {
-                "all" => ServiceScope.All,
-                "pods" => ServiceScope.Pods,
-                _ => ServiceScope.Off,
-            },
-            NodePortCidrs = _values.Cidrs("nodeport-addresses", required: false),
-            HasLocalhostNodePorts = _values.IsOn("localhost-nodeports"),
-            MinConntrackEntries = raw.Text("conntrack-min") switch
-            {
-                "off" => 0,
-                // Twice kube-proxy's default, because a connection has entries in up to three of the bridge's zones too.
-                "auto" => Math.Max(262_144, 65_536 * Environment.ProcessorCount),
-                _ => _values.Number("conntrack-min", 1024, 1 << 28),
-            },
-            LoggedDrops = _values.OneOf("log-drops", "annotated", "all", "off") switch
-            {
-                "all" => LoggedDrops.All,
-                "off" => LoggedDrops.Off,
-                _ => LoggedDrops.Annotated,
-            },
-            HasVSwitchPeers = _values.IsOn("k-vswitch-peers"),
-            HasFlannelPeers = _values.IsOn("flannel-peers"),
             Vni = new Vni((uint)_values.Number("vni", (int)Vni.Min, (int)Vni.Max)),
             MtuBytes = raw.Text("mtu") == "auto" ? null : _values.Number("mtu", 576, 65_535),
             Bridge = _values.Interface("bridge"),
@@ -75,18 +49,14 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             Installation = Installation(),
             MetricsAddress = _values.ListenAddress("metrics-address"),
             HealthAddress = _values.ListenAddress("health-address"),
-            ServiceHealthAddress = raw.Text("service-health-address") is null
-                ? OptionValues.AllAddresses(NodeOptions.ServiceHealthPort) : _values.ListenAddress("service-health-address"),
             UsesRemoting = raw.Text("remoting-address") != "off",
             RemotingAddress = raw.Text("remoting-address") is null ? null : _values.EndPoint("remoting-address"),
             ClusterSeats = _values.Number("cluster-seats", 1, 1000),
             JournalRetention = _values.RetentionOf("journal"),
-            FlowRecords = FlowRecordOptions.Read(raw, errors),
             LeaseDuration = _values.Duration("lease-duration", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10)),
             RemovalAfter = raw.Text("removal-after") == "off" ? null : _values.Duration("removal-after", TimeSpan.FromSeconds(10), TimeSpan.FromDays(30)),
             FinalizeAfter = raw.Text("finalize-after") == "off" ? null : _values.Duration("finalize-after", TimeSpan.Zero, TimeSpan.FromDays(30)),
             Quarantine = _values.Duration("quarantine", TimeSpan.Zero, TimeSpan.FromDays(1)),
-            IgnoresExcludeLabel = _values.IsOn("ignore-exclude-lb"),
             UsesBfd = _values.IsOn("bfd"),
             SFlowTargets = SFlowTargets(),
             RepairsDrift = _values.OneOf("drift", "repair", "report") == "repair",
@@ -128,21 +98,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("cluster-cidr")}: {family.Count()} {(family.Key ? "IPv6" : "IPv4")} CIDRs; one of each family can be used");
         if (options.PodCidrSource == PodCidr.SourceKubernetes && options.Kubernetes is null)
             errors.Add($"{raw.Source("pod-cidr-source")}: kubernetes needs the Kubernetes API; set --kubernetes to in-cluster or to a kubeconfig's path");
-        if (options.StartupTaint is not null && options.Kubernetes is null)
-            errors.Add($"{raw.Source("startup-taint")}: taints are on Node objects; set --kubernetes to in-cluster or to a kubeconfig's path");
-        if (options.BridgeResources is not null && options.Kubernetes is null)
-            errors.Add($"{raw.Source("bridge-marker")}: resources are on Node objects; set --kubernetes to in-cluster or to a kubeconfig's path");
-        if (options.HasVSwitchPeers && options.Kubernetes is null)
-            errors.Add($"{raw.Source("k-vswitch-peers")}: VSwitchConfigs are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
-        if (options.HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
-            errors.Add($"{raw.Source("flannel-peers")}: flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
-        // No default: the port is fixed for the cluster's life, and must not change when this option is removed.
-        if (options.HasFlannelPeers && (options.Overlay != OverlayKind.Vxlan || raw.IsDefault("overlay-port")))
-            errors.Add($"{raw.Source("flannel-peers")}: set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
-        if (options.Services != ServiceScope.Off && options.Kubernetes is null)
-            errors.Add($"{raw.Source("services")}: Services are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
-        if (options.Bgp.Speaker != BgpSpeakerKind.Off && options.Kubernetes is null)
-            errors.Add($"{raw.Source("bgp")}: BGPAdvertisements are objects of Kubernetes; set --kubernetes to in-cluster or to a kubeconfig's path");
+        if (options.StartupTaint is not null)
+            _values.FailWithoutKubernetes(options, "startup-taint", "taints are on Node objects");
         if (options.UsesBfd && options.Vni == Vni.OfPaths)
             errors.Add($"{raw.Source("vni")}: {options.Vni} is the VNI of BFD's packets; choose another one, or --bfd off");
         // Otherwise an agent that restarts slowly would take its node out of the mesh.
@@ -171,16 +128,6 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 errors.Add($"{raw.Source("kubernetes")}: '{text}' is not one of auto, off, in-cluster and the absolute path of a kubeconfig");
                 return null;
         }
-    }
-
-    private BridgeResources? Bridges()
-    {
-        var isOn = _values.IsOn("bridge-marker");
-        var prefix = raw.Text("bridge-marker-prefix")!;
-        if (BridgeResources.PrefixFault(prefix) is { } fault)
-            errors.Add($"{raw.Source("bridge-marker-prefix")}: '{prefix}' {fault}");
-        var capacity = _values.Number("bridge-marker-capacity", 1, 1_000_000);
-        return isOn ? new BridgeResources(prefix, capacity) : null;
     }
 
     private ImmutableArray<string> SFlowTargets()

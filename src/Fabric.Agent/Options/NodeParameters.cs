@@ -52,7 +52,7 @@ public sealed record NodeParameters(
         Vteps,
         Options.ServiceCidrs.IsEmpty ? null : Options.ServiceCidrs)
     {
-        SetsTunnelSource = SetsTunnelSource, HasTunnelChecksums = Options.HasFlannelPeers && Vteps.Any(v => v.IsV6),
+        SetsTunnelSource = SetsTunnelSource, HasTunnelChecksums = Options.NeedsTunnelChecksums && Vteps.Any(v => v.IsV6),
     };
 
     /// <summary>From the node's uid, so it is the same after every restart.</summary>

@@ -37,7 +37,7 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
                 : CheckResult.Warn(check, $"{packet} {(trace.IsAnswered ? "got no reply" : "got a reply")}, but the trace says: {trace.Verdict}", verify);
         }
         if (trace?.Overruling is { } rule && trace.IsAnswered == (result.Error is null))
-            return CheckResult.Skip(check, $"{rule.Policy} {(trace.IsAnswered ? "accepts all" : "denies")} traffic of the test pods");
+            return CheckResult.Skip(check, $"{rule} {(trace.IsAnswered ? "accepts all" : "denies")} traffic of the test pods");
         if (probe.Kind == ProbeKind.TcpDenied)
             return CheckResult.Fail(check,
                 $"Fabric's fault: {packet} got a reply, although a policy forbids it{(trace is null ? "" : $". The trace says: {trace.Verdict}")}", verify);

@@ -8,8 +8,8 @@ namespace Fabric.Cli;
 
 /// <summary>What the flows do to a probe.</summary>
 /// <param name="EndsAtHost">Whether the bridge hands it to the host, as it does for a Service that kube-proxy serves.</param>
-/// <param name="Overruling">The rule of the tier Admin that decides, whatever the check's own policies say; null if none does.</param>
-internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict, PolicyRule? Overruling = null);
+/// <param name="Overruling">The cluster-wide object that decides, whatever the check's own policies say; null if none does.</param>
+internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict, string? Overruling = null);
 
 /// <summary>
 /// Traces probes as <c>fabric trace</c> does. The journals come through kubectl, because the network between the agents may be what is broken.
@@ -57,10 +57,8 @@ internal sealed class PodTraces : IAsyncDisposable
         var question = new PacketQuestion(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
             probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? PacketProtocol.Udp : PacketProtocol.Tcp, (ushort)probe.Port, IsEstablished: false);
         var exchange = await _judge.AskAsync(_journals!.Nodes, question, _run.Interrupted);
-        var ruling = exchange.Fault is JourneyEnd.Dropped dropped ? dropped.Ruling
-            : exchange.Packet?.End is JourneyEnd.Delivered delivered ? exchange.Ends?.Ask(delivered.Node.State, PolicyDirection.Ingress) : null;
         return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.End is JourneyEnd.ToHost, exchange.ToString(),
-            ruling?.Rule is { Tier: PolicyTier.Admin } rule ? rule : null);
+            ITraceStep.All.Select(step => step.FindOverride(exchange)).OfType<string>().FirstOrDefault());
     }
 
     public async ValueTask DisposeAsync()

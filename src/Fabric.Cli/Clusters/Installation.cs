@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Sources;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 
 namespace Fabric.Cli;
 
@@ -33,7 +35,11 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     /// <summary>The chart's defaults if Fabric is not installed.</summary>
     public static async Task<Installation> ReadAsync(Kubectl kubectl, CancellationToken cancellationToken)
     {
-        string[] names = ["daemonset/fabric-node", "daemonset/fabric-ovs", "daemonset/fabric-frr", "configmap/fabric-node", "configmap/fabric-api-server"];
+        string[] names =
+        [
+            "daemonset/fabric-node", "daemonset/fabric-ovs", .. InstalledFeatures.Of<IClusterObjects>().SelectMany(f => f.DaemonSets, (_, name) => $"daemonset/{name}"),
+            "configmap/fabric-node", "configmap/fabric-api-server",
+        ];
         var found = await kubectl.ReadAsync(["get", "-n", AgentPods.Namespace, .. names, "--ignore-not-found", "-o", "json"], cancellationToken);
         var objects = found.Length == 0 ? [] : JsonNode.Parse(found)!["items"]!.AsArray().ToDictionary(o => $"{o!["kind"]}/{o["metadata"]!["name"]}");
         var apiServer = ApiServerOf(objects.GetValueOrDefault("ConfigMap/fabric-api-server")?["data"], null, defaultPort: "443");

@@ -55,7 +55,8 @@ internal static class FabricCommand
 
     /// <summary>Whether the command runs on this machine and reaches the cluster through kubectl, also as <c>kubectl fabric</c>.</summary>
     public static bool UsesKubectl(IEnumerable<string> args) =>
-        args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is CheckCommand.Name or SupportBundleCommand.Name or ConvertCommand.Name;
+        args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is { } name
+        && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));
 
     public static async Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl? kubectl = null)
     {
@@ -109,15 +110,7 @@ internal static class FabricCommand
         tree.Add(CommandGroup.State, MeshCommand.Make(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
         tree.Add(CommandGroup.State, PortsCommand.Make(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
         tree.Add(CommandGroup.State, IpsCommand.Make(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
-        tree.Add(CommandGroup.State, AddressesCommand.Make(common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
         tree.Add(CommandGroup.State, FlowsCommand.Make(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
-        tree.Add(CommandGroup.State, PoliciesCommand.Make(common), "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
-            "fabric policies --at 02:55");
-        tree.Add(CommandGroup.State, ServicesCommand.Make(common), "fabric services", "fabric services default/kubernetes",
-            "fabric services 10.96.0.10 --at 02:55");
-        tree.Add(CommandGroup.State, BgpCommand.Make(common), "fabric bgp", "fabric bgp 192.0.2.10 --at 02:55", "fabric bgp --all-nodes");
-        tree.Add(CommandGroup.Connections, new ObserveCommand(common).Make(), ObserveCommand.Examples);
-        tree.Add(CommandGroup.Connections, PolicyCommand.Make(common, tree.SetExamples));
         tree.Add(CommandGroup.State, ActorsCommand.Make(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
         tree.Add(CommandGroup.History, DiffCommand.Make(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
             "fabric diff '#1200' '#1234' --flows");
@@ -139,7 +132,6 @@ internal static class FabricCommand
         tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Make(tree.SetExamples));
         tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Make(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
             "fabric support-bundle --local");
-        tree.Add(CommandGroup.Administration, new ConvertCommand(common, kubectl).Make(tree.SetExamples));
         tree.Add(CommandGroup.Other, RelayCommand.Make(common));
         tree.Add(CommandGroup.Other, ProbeCommand.Make());
         var operations = new OperationCommands(tree);

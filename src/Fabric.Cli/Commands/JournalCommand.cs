@@ -98,8 +98,8 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
                 return await WriteBundleAsync(history, from, to, redaction, cancellationToken);
             var file = parsed.GetValue(bundle) ?? $"{(isRedacted ? "node" : await NodeNameAsync(history, cancellationToken))}-"
                 + $"{now:yyyyMMdd'T'HHmmss'Z'}{JournalBundle.Extension}";
-            var (first, last, fault) = await JournalBundle.ExportAsync(history, file, from, to, redaction, cancellationToken);
-            SayWithoutServices(fault);
+            var (first, last, missing) = await JournalBundle.ExportAsync(history, file, from, to, redaction, cancellationToken);
+            SayMissing(missing);
             await Answer.WriteAsync(common, parsed, new BundleMade(file, new FileInfo(file).Length, first, last, isRedacted),
                 () => DiagnosticsJson.Default.BundleMade, (made, output) => output.Write(
                     $"{made.Bundle}: events #{made.FirstOrdering} to #{made.LastOrdering}{(made.IsRedacted ? ", redacted" : "")}, "
@@ -117,7 +117,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         try
         {
             var file = Path.Combine(folder.FullName, "bundle");
-            SayWithoutServices((await JournalBundle.ExportAsync(history, file, since, until, redaction, cancellationToken)).WithoutServices);
+            SayMissing((await JournalBundle.ExportAsync(history, file, since, until, redaction, cancellationToken)).Missing);
             await using var made = File.OpenRead(file);
             await using var output = Console.OpenStandardOutput();
             await made.CopyToAsync(output, cancellationToken);
@@ -127,12 +127,6 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         {
             folder.Delete(recursive: true);
         }
-    }
-
-    private static void SayWithoutServices(string? fault)
-    {
-        if (fault is not null)
-            WaitingLine.Interrupt($"fabric: the journal of Services is not in the bundle: {fault}");
     }
 
     private Command Import()
@@ -161,5 +155,11 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         await foreach (var e in history.EventsAsync(history.Horizon.LastOrdering, history.Horizon.LastOrdering, cancellationToken))
             return e.Envelope.CommitId.Writer;
         return "node";
+    }
+
+    private static void SayMissing(IEnumerable<string> missing)
+    {
+        foreach (var sentence in missing)
+            WaitingLine.Interrupt($"fabric: {sentence}");
     }
 }

@@ -36,18 +36,13 @@ internal static class StatusView
         // Agents of earlier versions do not send this.
         foreach (var stopped in s.StoppedActors.IsDefault ? [] : s.StoppedActors)
             Line("stopped", stopped);
-        Line("cluster", Cluster(s.Cluster, s.At));
+        Line("cluster", Words.Cluster(s.Cluster, s.At));
         if (s.Upgrade is { IsNewCluster: false } u)
             Line("upgrade", Upgrade(u, s.At));
         Line("agents", s.Remoting is not { } r ? "this one runs with --remoting-address off"
             : !r.IsMember ? $"not a member, {r.Address}"
             : $"{r.Members} members, this one at {r.Address}{(r.Unreachable.IsEmpty ? "" : $", UNREACHABLE {string.Join(", ", r.Unreachable)}")}");
     }
-
-    public static string Cluster(ClusterAnswer? c, DateTimeOffset at) => c is null
-        ? "no cluster store"
-        : $"{c.Store} {(c.Reachable ? "reachable" : "UNREACHABLE")}, last contact {Words.Time(c.LastContact, at)}, "
-            + $"singleton on {c.Singleton?.Value ?? "unknown"}";
 
     private static string Upgrade(UpgradeAnswer u, DateTimeOffset at) => u.IsFinal
         ? "final: agents of earlier releases can no longer join"

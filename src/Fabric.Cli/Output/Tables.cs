@@ -32,7 +32,7 @@ internal static class Tables
         }
         table.Write(output);
         output.Write(a.AsOf is null
-            ? $"as {a.Node} knows it; * runs the cluster's singletons\nstore: {StatusView.Cluster(a.Cluster, a.At)}\n"
+            ? $"as {a.Node} knows it; * runs the cluster's singletons\nstore: {Words.Cluster(a.Cluster, a.At)}\n"
             : $"as {a.Node} knew it; * ran the cluster's singletons\n");
     }
 
@@ -56,7 +56,7 @@ internal static class Tables
             }
         }
         table.Write(output);
-        output.Write($"as {a.Node} knows them; store: {StatusView.Cluster(a.Cluster, a.At)}\n");
+        output.Write($"as {a.Node} knows them; store: {Words.Cluster(a.Cluster, a.At)}\n");
     }
 
     public static void Mesh(MeshAnswer a, TextWriter output)
@@ -80,10 +80,9 @@ internal static class Tables
 
     public static void Ports(PortsAnswer a, bool verbose, TextWriter output)
     {
-        // Most clusters have no egress addresses.
-        string[] egress = a.Ports.Any(p => p.Egress is not null) ? ["EGRESS"] : [];
+        var columns = InstalledFeatures.Of<IPortsView>().Select(f => f.ColumnOf(a)).OfType<TableColumn<PortEntry>>().ToList();
         var table = verbose
-            ? new Table(["POD", "CONTAINER", "IF", "STAGE", "ADDRESSES", "OFPORT", "HOST IF", "MAC", "NETWORK", "SINCE", .. egress])
+            ? new Table(["POD", "CONTAINER", "IF", "STAGE", "ADDRESSES", "OFPORT", "HOST IF", "MAC", "NETWORK", "SINCE", .. columns.Select(c => c.Header)])
             : new Table("POD", "IF", "STAGE", "ADDRESSES", "OFPORT", "HOST IF", "SINCE");
         foreach (var p in a.Ports)
         {
@@ -92,8 +91,8 @@ internal static class Tables
             var (addresses, since) = (Words.List(p.Addresses), Words.Time(p.Since, a.At));
             var ofPort = p.UserBridge is { } bridge ? $"{bridge.OfPort} of {bridge.Bridge}" : p.OfPort?.ToString();
             if (verbose)
-                table.Add(p.Pod?.ToString(), container, p.IfName.Value, stage, addresses, ofPort, p.HostInterface?.Value, p.Mac?.ToString(),
-                    NetworkOf(p), since, p.Egress is { } way ? $"{way.Name} ({string.Join(", ", way.Exits)})" : null);
+                table.Add([p.Pod?.ToString(), container, p.IfName.Value, stage, addresses, ofPort, p.HostInterface?.Value, p.Mac?.ToString(),
+                    NetworkOf(p), since, .. columns.Select(c => c.Cell(p))]);
             else
                 table.Add(p.Pod?.ToString() ?? $"({container})", p.IfName.Value, stage, addresses, ofPort, p.HostInterface?.Value, since);
         }

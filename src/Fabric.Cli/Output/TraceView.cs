@@ -38,14 +38,8 @@ internal static class TraceView
             output.Write(ElsewhereHint);
         if (a is { Packet: null, Cause: { } nowhere })
             CauseLines.Write(nowhere, DateTimeOffset.UtcNow, output);
-        if (a.Policy is { } policy)
-        {
-            output.Write($"  {Names.Of(policy.Direction)} of pod {policy.Pod}\n");
-            foreach (var near in policy.Closest)
-                output.Write($"  closest: {near}\n");
-            if (policy.Remedy is { } remedy)
-                output.Write($"  → {remedy}\n");
-        }
+        foreach (var feature in InstalledFeatures.Of<ITraceView>())
+            feature.WriteDetails(a, output);
         if (a.IsAnswered || (a.HasArrived ? a.Answer : a.Packet)?.Hops[^1].Steps[^1] is not { Flow: { } flow } last)
             return;
         output.Write($"  by {flow}\n  {last.Cause}\n");

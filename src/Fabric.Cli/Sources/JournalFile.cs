@@ -15,9 +15,10 @@ internal static class JournalFile
     {
         if (!File.Exists(path))
             throw new HistoryException($"there is no journal at {path}; name one with --journal");
-        await using var history = !query.IsForJournalOf(new ServiceEvents()) ? await NodeHistory.OpenAsync(path, cancellationToken)
-            : await ServiceHistory.OpenAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of Services beside {path}");
-        var catalog = query.IsForJournalOf(new ServiceEvents()) ? ServiceEvents.Catalog : NodeHistory.Catalog;
+        await using var history = FeatureJournal.All.FirstOrDefault(journal => query.IsForJournalOf(journal.Events)) is not { } own
+            ? await NodeHistory.OpenAsync(path, cancellationToken)
+            : await own.OpenBesideAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of {own.Title} beside {path}");
+        var catalog = history.Events;
         var filter = new EventFilter(query, catalog);
         if (filter.Learns)
         {

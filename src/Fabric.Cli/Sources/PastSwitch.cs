@@ -17,8 +17,7 @@ internal static class PastSwitch
         if (state.Bridge.Configured is not { } bridge)
             throw new HistoryException($"the node had no bridge at #{state.Ordering}");
         // Include foreign flows that were found: they were on the bridge too.
-        var services = await ServiceHistory.OfAsync(history, past.Moment, cancellationToken);
-        var node = await PastNode.OfAsync(past, services, new FlowTexts(history), cancellationToken);
+        var node = await PastNode.OfAsync(await FeatureStates.CompleteAsync(history, past, cancellationToken), new FlowTexts(history), cancellationToken);
         var flows = node.Tables.All.ToImmutableArray();
         var ports = PortsOf(state, bridge);
         var folder = Path.Combine(Path.GetTempPath(), $"fabric-replay-{Path.GetRandomFileName()[..6]}");

@@ -1,7 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Actors;
+using Fabric.CommandLine.Checks;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
+using Fabric.Messages;
 
 namespace Fabric.Cli;
 
@@ -27,7 +30,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         foreach (var journal in bundle.NodeFolders.Select(folder => Path.Combine(folder, SupportBundle.JournalFile)).Where(File.Exists))
             await RedactJournalAsync(journal, cancellationToken);
         string[] files = [.. Directory.GetFiles(bundle.Root, "*", SearchOption.AllDirectories)
-            .Where(file => Path.GetFileName(file) is not (SupportBundle.JournalFile or TrafficFile.Name))];
+            .Where(file => !SupportBundle.IsDatabase(Path.GetFileName(file)))];
         // Host names first, so that a node that is named like its host gets the node's pseudonym.
         foreach (var file in files.Where(file => Path.GetDirectoryName(file) == bundle.ClusterFolder))
             LearnHostNames(ReadJson(file));
@@ -35,8 +38,11 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
             Learn(file);
         foreach (var folder in bundle.NodeFolders)
             redaction.Learn("node", Path.GetFileName(folder));
-        foreach (var records in bundle.NodeFolders.Select(folder => Path.Combine(folder, TrafficFile.Name)).Where(File.Exists))
-            RedactFlowRecords(records);
+        foreach (var own in InstalledFeatures.Of<IBundleFile>())
+        {
+            foreach (var records in bundle.NodeFolders.Select(folder => Path.Combine(folder, own.Name)).Where(File.Exists))
+                RedactFile(own, records);
+        }
         foreach (var file in files)
         {
             var redacted = Path.Combine(bundle.Scratch, "redacted");
@@ -68,20 +74,20 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         Directory.Delete(folder, recursive: true);
     }
 
-    private void RedactFlowRecords(string records)
+    private void RedactFile(IBundleFile own, string records)
     {
-        var plain = Path.Combine(bundle.Scratch, TrafficFile.Name);
+        var plain = Path.Combine(bundle.Scratch, own.Name);
         File.Move(records, plain);
         try
         {
-            TrafficCopy.Write(plain, records, DateTimeOffset.UnixEpoch, redaction);
+            own.Copy(plain, records, DateTimeOffset.UnixEpoch, redaction);
         }
         catch (JournalException e)
         {
-            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(records))!, $"its flow records can't be redacted, and are left out: {e.Message}");
+            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are left out: {e.Message}");
             bundle.WriteMissing();
         }
-        TrafficFile.Delete(plain);
+        own.Delete(plain);
     }
 
     private void Learn(string file)

@@ -2,11 +2,13 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 
 namespace Fabric.Cli;
 
@@ -18,9 +20,8 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
 
     private static readonly string[] s_clusterWide =
     [
-        "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "networkpolicies", "clusternetworkpolicies", "multi-networkpolicies",
-        "network-attachment-definitions", "nodenetworks.fabric.cni.dev", "networks.fabric.cni.dev", "addresspools.fabric.cni.dev",
-        "egressaddresses.fabric.cni.dev", "bgppeers.fabric.cni.dev", "bgpadvertisements.fabric.cni.dev",
+        "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "network-attachment-definitions", "nodenetworks.fabric.cni.dev",
+        "networks.fabric.cni.dev", .. InstalledFeatures.Of<IClusterObjects>().SelectMany(feature => feature.Resources),
     ];
 
     private static readonly string[] s_ofFabric = ["daemonsets", "pods", "configmaps", "events"];

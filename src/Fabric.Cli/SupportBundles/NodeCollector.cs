@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
@@ -29,8 +30,11 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
                 cancellationToken);
             bridge = (await history.StateAsync((EventBound?)null, cancellationToken)).State.Bridge.Configured?.Bridge ?? bridge;
         });
-        if (TrafficFile.Beside(journal) is var records && File.Exists(records))
-            await TryAsync(TrafficFile.Name, file => Task.Run(() => TrafficCopy.Write(records, file, since, redaction: null), cancellationToken));
+        foreach (var own in InstalledFeatures.Of<IBundleFile>())
+        {
+            if (Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, own.Name) is var path && File.Exists(path))
+                await TryAsync(own.Name, file => Task.Run(() => own.Copy(path, file, since, redaction: null), cancellationToken));
+        }
         using var agent = new AgentClient(adminSocket);
         foreach (var path in (string[])[AdminPaths.Status, AdminPaths.Members, AdminPaths.Actors])
             await TryAsync($"{Path.GetFileName(path)}.json", file => agent.DownloadAsync(path, file, cancellationToken));

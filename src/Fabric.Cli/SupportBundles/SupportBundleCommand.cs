@@ -3,6 +3,7 @@ using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 
 namespace Fabric.Cli;

@@ -18,6 +18,8 @@ public sealed class FollowedStream<TState>(string name, IEntity<TState> entity, 
 
     public IEntity<TState> Entity => entity;
 
+    public (string Manifest, JsonTypeInfo Json) Stored => (_manifest, json);
+
     public int SizeOf(TState state) => size(state);
 
     public Snapshot ToSnapshot(FollowedState<TState> followed, long ordering, Hlc hlc) =>
@@ -45,10 +47,4 @@ public static class FollowedStreams
 {
     public static FollowedStream<Membership.State> Membership { get; } =
         new("membership", new Membership(), ClusterJson.Default.FollowedMembership, s => s.Members.Count);
-
-    public static FollowedStream<ClusterAddresses.State> Addresses { get; } =
-        new("addresses", new ClusterAddresses(), ClusterJson.Default.FollowedAddresses, s => s.Held.Count + s.Resting.Count);
-
-    public static FollowedStream<AddressPlaces.State> AddressPlaces { get; } =
-        new("address-places", new AddressPlaces(), ClusterJson.Default.FollowedAddressPlaces, s => s.Places.Count + s.Nodes.Count);
 }

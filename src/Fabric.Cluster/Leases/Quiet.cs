@@ -3,7 +3,7 @@ using Fabric.Actors;
 namespace Fabric.Cluster;
 
 /// <summary>Waits that end without an exception when they are cancelled, for loops that normally end by cancellation.</summary>
-internal static class Quiet
+public static class Quiet
 {
     public static async Task Delay(TimeSpan duration, TimeProvider time, CancellationToken cancellationToken)
     {

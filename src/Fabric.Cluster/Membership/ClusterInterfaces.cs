@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>The network interfaces of all nodes, as their leases have them at one moment.</summary>
-internal sealed class ClusterInterfaces
+public sealed class ClusterInterfaces
 {
     private readonly Dictionary<NodeName, ImmutableArray<NodeInterface>> _byNode;
     private readonly HashSet<Cidr> _subnets;

@@ -11,17 +11,17 @@ namespace Fabric.Cluster;
 /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
 public sealed record Member(
     NodeName Node,
-    string Uid,
+    [property: Redact(Sensitive.Uid)] string Uid,
     long Incarnation,
     ImmutableArray<IpAddress> UnderlayAddresses,
     ImmutableArray<IpAddress> Vteps,
-    string Version,
+    [property: Redact(Sensitive.Identifier)] string Version,
     int EventLevel,
     bool IsDrained,
     MemberState State,
     string Reason,
     DateTimeOffset Since,
-    string? ObjectUid = null)
+    [property: Redact(Sensitive.Uid)] string? ObjectUid = null)
 {
     public NodeRef Ref => new(Node, Uid);
 }
@@ -59,8 +59,8 @@ public enum MemberState
 /// <param name="FreesCidrs">Whether somebody has vouched that what the node held is free.</param>
 /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
 public sealed record FormerMember(
-    NodeName Node, string Uid, long Incarnation, MemberState State, bool FreesCidrs, string Reason, DateTimeOffset Since,
-    string? ObjectUid = null)
+    NodeName Node, [property: Redact(Sensitive.Uid)] string Uid, long Incarnation, MemberState State, bool FreesCidrs, string Reason, DateTimeOffset Since,
+    [property: Redact(Sensitive.Uid)] string? ObjectUid = null)
 {
     public NodeRef Ref => new(Node, Uid);
 }

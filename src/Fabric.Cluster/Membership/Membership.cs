@@ -92,6 +92,7 @@ public sealed class Membership : IEntity<Membership.State>
         MembershipEvent.SingletonMoved? Singleton)
     {
         // The order is ordinal after reading a snapshot too: an order that depends on a culture would differ between nodes.
+        [Redact(Sensitive.Text, Keys = Sensitive.Uid)]
         public ImmutableSortedDictionary<string, FormerMember> Former { get; init; } = Former.WithComparers(StringComparer.Ordinal);
 
         /// <summary>The members that may be given a pod CIDR.</summary>

@@ -32,10 +32,10 @@ internal static class NetworkCreation
         {
             if (chosen == Vni.OfPaths)
                 return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is reserved for BFD: choose another, or none");
-            if (chosen.IsOfEgress)
+            if (chosen.IsReserved)
             {
                 return Decision.Reject(RejectionCode.VniInUse,
-                    $"VNI {chosen} is reserved for egress IPs, as all from {Vni.OfEgressAnswers} to {new EgressNumber(EgressNumber.Max).Key} are: choose another, or none");
+                    $"VNI {chosen} is reserved for Fabric's own packets, as all from {Vni.FirstReserved} to {Vni.LastReserved} are: choose another, or none");
             }
             if (chosen == create.DefaultVni)
                 return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is the default network's: choose another, or none");
@@ -45,7 +45,7 @@ internal static class NetworkCreation
         }
         // A VNI is never given twice: packets that a node still sends after an absence must reach nobody.
         var next = Math.Max(FirstVni, state.LastVni + 1);
-        while (next < Vni.OfPaths.Value && (next == create.DefaultVni.Value || new Vni(next).IsOfEgress || state.ChosenVnis.Contains(new Vni(next))))
+        while (next < Vni.OfPaths.Value && (next == create.DefaultVni.Value || new Vni(next).IsReserved || state.ChosenVnis.Contains(new Vni(next))))
             next++;
         return next >= Vni.OfPaths.Value
             ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.OfPaths.Value - 1} has been assigned once: choose one that is free now")

@@ -217,4 +217,4 @@ public sealed class PodCidr : IEntity<PodCidr.State>
 public sealed record NodeBlocks(NodeRef Node, ImmutableArray<Cidr> Cidrs);
 
 /// <summary>A node that holds something. The uid identifies the holder; the name is for people.</summary>
-public sealed record NodeRef(NodeName Node, string Uid);
+public sealed record NodeRef(NodeName Node, [property: Redact(Sensitive.Uid)] string Uid);

@@ -25,8 +25,5 @@ public sealed record ClusterSettings(
     /// <summary>Where Services have their ClusterIPs, as far as that is known.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
-    /// <summary>Whether nodes with the label <see cref="NodeObservation.LeftOutLabel"/> announce LoadBalancer IPs too.</summary>
-    public bool IgnoresExcludeLabel { get; init; }
-
     public StreamRules Streams { get; init; } = StreamRules.Default;
 }

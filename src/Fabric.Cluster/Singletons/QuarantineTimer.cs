@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 /// The event's time is not used: different nodes free a block and assign it, and the wall clock of either may be wrong by hours. A new holder counts
 /// from its first look, so a rest may become longer, but never shorter.
 /// </remarks>
-internal sealed class QuarantineTimer<TBlock, TRest>(TimeProvider time)
+public sealed class QuarantineTimer<TBlock, TRest>(TimeProvider time)
     where TBlock : notnull
     where TRest : class
 {

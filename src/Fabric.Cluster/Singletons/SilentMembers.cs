@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Measures how long this holder has seen members silent, by its own monotonic clock.</summary>
 /// <remarks>A new holder counts from zero, because it trusts no other clock. So a removal may come too late, but never too early.</remarks>
-internal sealed class SilentMembers(TimeProvider time)
+public sealed class SilentMembers(TimeProvider time)
 {
     private readonly SortedDictionary<NodeName, (string Uid, long Incarnation, long Since)> _since = [];
 

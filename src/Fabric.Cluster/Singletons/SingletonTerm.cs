@@ -34,9 +34,9 @@ public sealed class SingletonTerm
 
     public Membership.State Members => Entities.Membership.State;
 
-    internal SilentMembers Silent { get; }
+    public SilentMembers Silent { get; }
 
-    internal ClusterInterfaces Interfaces { get; set; } = new([]);
+    public ClusterInterfaces Interfaces { get; set; } = new([]);
 
     /// <summary>Why the store refuses this round's events. It stops everything, so it is kept apart from the other faults.</summary>
     internal string? StoreFault { get; private set; }

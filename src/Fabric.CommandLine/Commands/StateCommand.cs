@@ -12,7 +12,7 @@ namespace Fabric.CommandLine.Commands;
 /// <param name="path">The path of the agent's answer on its admin socket.</param>
 /// <param name="past">Answers from a journal.</param>
 /// <param name="write">Shows either answer to people.</param>
-internal sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
+public sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
     Func<PastAnswers, ParseResult, CancellationToken, Task<T>> past, Action<T, ParseResult, TextWriter> write)
     where T : IMomentAnswer
 {

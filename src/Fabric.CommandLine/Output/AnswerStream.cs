@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Fabric.CommandLine.Output;
 
 /// <summary>Standard output; the first write ends the waiting line.</summary>
-internal sealed class AnswerStream : WriteOnlyStream
+public sealed class AnswerStream : WriteOnlyStream
 {
     /// <summary>The <see cref="Exception.HResult"/> of a write to a pipe that nobody reads any more: EPIPE.</summary>
     public const int BrokenPipe = 32;

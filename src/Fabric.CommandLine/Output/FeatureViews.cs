@@ -1,3 +1,4 @@
+using Fabric.History;
 using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
@@ -13,4 +14,18 @@ public interface IMeshView : IContribution
 
     /// <summary>Writes what follows the table.</summary>
     void WriteDetails(MeshAnswer mesh, TextWriter output);
+}
+
+/// <summary>A feature's part in what <c>fabric ports --verbose</c> prints.</summary>
+public interface IPortsView : IContribution
+{
+    /// <returns>Null if no port uses the feature.</returns>
+    TableColumn<PortEntry>? ColumnOf(PortsAnswer ports);
+}
+
+/// <summary>A feature's part in what <c>fabric trace</c> prints.</summary>
+public interface ITraceView : IContribution
+{
+    /// <summary>Writes indented lines below the verdict.</summary>
+    void WriteDetails(TraceAnswer trace, TextWriter output);
 }

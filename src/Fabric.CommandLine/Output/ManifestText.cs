@@ -6,7 +6,7 @@ using YamlDotNet.Serialization;
 namespace Fabric.CommandLine.Output;
 
 /// <summary>Kubernetes objects as kubectl apply takes them: YAML documents, or a JSON List.</summary>
-internal static class ManifestText
+public static class ManifestText
 {
     public static string Of(IEnumerable<JsonObject> objects, bool isJson)
     {

@@ -1,7 +1,7 @@
 namespace Fabric.CommandLine.Output;
 
 /// <summary>How wide lines may be.</summary>
-internal static class Terminal
+public static class Terminal
 {
     private const int FewestColumns = 60;
 

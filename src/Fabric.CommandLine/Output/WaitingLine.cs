@@ -7,7 +7,7 @@ namespace Fabric.CommandLine.Output;
 /// Tells a user at a terminal that a question takes longer than a second, and how much was read for it. It disappears before the answer.
 /// </summary>
 /// <remarks>Only on standard error, and only if that is a terminal. A process has one terminal and one question. Any thread.</remarks>
-internal static class WaitingLine
+public static class WaitingLine
 {
     private const string Clear = "\r\u001b[K";
 

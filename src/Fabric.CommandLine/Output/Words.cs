@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
@@ -59,4 +60,9 @@ public static class Words
 
     private static string Scaled(long bytes, long unit, string name) =>
         $"{((double)bytes / unit).ToString("0.0", CultureInfo.InvariantCulture)} {name}";
+
+    public static string Cluster(ClusterAnswer? c, DateTimeOffset at) => c is null
+        ? "no cluster store"
+        : $"{c.Store} {(c.Reachable ? "reachable" : "UNREACHABLE")}, last contact {Time(c.LastContact, at)}, "
+            + $"singleton on {c.Singleton?.Value ?? "unknown"}";
 }

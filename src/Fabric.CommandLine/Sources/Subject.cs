@@ -74,8 +74,12 @@ public sealed record Subject(string Name, EventQuery? Events)
     {
         try
         {
-            var (_, known) = await agent.GetAsync(AdminPaths.Addresses, AdminJson.Default.AddressesAnswer, cancellationToken);
-            return known.Addresses.FirstOrDefault(a => a.Address == address)?.Place?.Node;
+            foreach (var feature in InstalledFeatures.Of<INodeLocator>())
+            {
+                if (await feature.FindAsync(agent, address, cancellationToken) is { } node)
+                    return node;
+            }
+            return null;
         }
         catch (CommandException)
         {

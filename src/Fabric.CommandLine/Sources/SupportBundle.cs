@@ -2,13 +2,14 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Formats.Tar;
 using System.IO.Compression;
-using Fabric.CommandLine;
+using Fabric.CommandLine.Checks;
 using Fabric.History;
+using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.CommandLine.Sources;
 
 /// <summary>A support bundle's files in a temporary folder: <c>cluster/FILE</c> and <c>nodes/NAME/FILE</c>. The bundle is a gzipped tar of it.</summary>
-internal sealed class SupportBundle : IDisposable
+public sealed class SupportBundle : IDisposable
 {
     public const string JournalFile = "journal" + JournalBundle.Extension, MissingFile = "missing.txt";
 
@@ -115,17 +116,20 @@ internal sealed class SupportBundle : IDisposable
         }
     }
 
-    /// <summary>Unpacks each node's journal, with its flow records beside it.</summary>
+    /// <summary>Unpacks each node's journal, with the features' files beside it.</summary>
     /// <returns>The journals' paths.</returns>
     /// <exception cref="HistoryException">The archive is damaged, or has no journal.</exception>
     public static async Task<string[]> UnpackJournalsAsync(string archive, string folder, CancellationToken cancellationToken)
     {
         var folders = new Dictionary<string, string>();
-        await ExtractAsync(archive, (node, name) => name is not (JournalFile or TrafficFile.Name) ? null
+        await ExtractAsync(archive, (node, name) => !IsDatabase(name) ? null
             : folders.TryGetValue(node, out var known) ? known
             : folders[node] = Path.Combine(folder, $"{folders.Count}"), cancellationToken);
         var journals = await Task.WhenAll(folders.Values.Where(own => File.Exists(Path.Combine(own, JournalFile)))
             .Select(own => JournalBundle.UnpackAsync(Path.Combine(own, JournalFile), own, cancellationToken)));
         return journals.Length > 0 ? journals : throw new HistoryException($"{archive} has no node's journal: write it with fabric support-bundle");
     }
+
+    /// <summary>Whether a node's file is its journal or a feature's file beside that, and so no text.</summary>
+    public static bool IsDatabase(string name) => name == JournalFile || InstalledFeatures.Of<IBundleFile>().Any(file => file.Name == name);
 }

@@ -8,7 +8,7 @@ using YamlDotNet.RepresentationModel;
 namespace Fabric.CommandLine.Sources;
 
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
-internal static class YamlObjects
+public static class YamlObjects
 {
     /// <returns>Each object, and the number of its document, from 1 on.</returns>
     /// <exception cref="FormatException">It is no YAML, or a document is no object; the message says where.</exception>

@@ -52,8 +52,8 @@ public static class LocalAddresses
 
     // An IPv6 link-local address is not routed (RFC 4291, 2.5.6).
     private static bool IsOwn(InterfaceAddress address) =>
-        !FloatingAddress.Is(address) && !IPAddress.IsLoopback(address.Address) && !address.Address.IsIPv6LinkLocal;
+        !ManagedAddress.Is(address) && !IPAddress.IsLoopback(address.Address) && !address.Address.IsIPv6LinkLocal;
 
     /// <summary>Whether the device only keeps the addresses of Services.</summary>
-    internal static bool IsOfServices(Link link) => OfServices.Contains(link.Name);
+    public static bool IsOfServices(Link link) => OfServices.Contains(link.Name);
 }

@@ -4,7 +4,7 @@ using Fabric.Linux.Route;
 namespace Fabric.Datapath.Drivers;
 
 /// <summary>What a floating address looks like in the kernel. Whoever reads the machine's own addresses leaves such ones out.</summary>
-public static class FloatingAddress
+public static class ManagedAddress
 {
     /// <summary>The bit of the packet mark that a connection's first packet to such an address has while destination NAT is applied.</summary>
     public const uint PacketMark = 0x0040_0000;
@@ -22,7 +22,7 @@ public static class FloatingAddress
     }
 
     /// <summary>As the machine holds it: alone in its subnet, and never the source of the machine's own packets.</summary>
-    internal static InterfaceAddress On(Link link, IPAddress address, TimeSpan validFor) => new()
+    public static InterfaceAddress On(Link link, IPAddress address, TimeSpan validFor) => new()
     {
         LinkIndex = link.Index,
         Address = address,

@@ -32,7 +32,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     public ImmutableArray<string> SFlowTargets { get; init; } = [];
 
     /// <summary>Adapts what is there already, before Fabric's own bridge is made or looked at.</summary>
-    public Func<OpenVSwitchDatabase, CancellationToken, Task> TakeOver { get; init; } = (_, _) => Task.CompletedTask;
+    public SwitchTakeOver? TakeOver { get; init; }
 
     /// <summary>Raised on any thread for each packet-in. Subscribe before the first connection, and select your packets by table or cookie.</summary>
     public event Action<PacketIn>? PacketReceived;
@@ -355,3 +355,6 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
     }
 }
+
+/// <inheritdoc cref="OvsSwitch.TakeOver"/>
+public delegate Task SwitchTakeOver(OpenVSwitchDatabase database, CancellationToken cancellationToken);

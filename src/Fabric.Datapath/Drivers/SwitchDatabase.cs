@@ -43,13 +43,14 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
         _wasLost = false;
     }
 
-    public async Task SetUpAsync(BridgeSetup setup, Func<OpenVSwitchDatabase, CancellationToken, Task> takeOver, CancellationToken cancellationToken)
+    public async Task SetUpAsync(BridgeSetup setup, SwitchTakeOver? takeOver, CancellationToken cancellationToken)
     {
         // Its own changes are no fault.
         _setup = null;
         await RunAsync($"set up bridge {Bridge!.Bridge}", async db =>
         {
-            await takeOver(db, cancellationToken);
+            if (takeOver is not null)
+                await takeOver(db, cancellationToken);
             await setup.ApplyAsync(db, cancellationToken);
         });
         _setup = setup;

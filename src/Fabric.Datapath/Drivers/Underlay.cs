@@ -57,7 +57,7 @@ public static class Underlay
     }
 
     private static int? HolderOf(IpAddress address, RouteNetlink netlink) =>
-        netlink.ListAddresses().FirstOrDefault(a => IpAddress.From(a.Address) == address && !FloatingAddress.Is(a))?.LinkIndex;
+        netlink.ListAddresses().FirstOrDefault(a => IpAddress.From(a.Address) == address && !ManagedAddress.Is(a))?.LinkIndex;
 
     private static IpAddress? SourceTo(IPAddress destination)
     {

@@ -37,7 +37,7 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     {
         using var netlink = RouteNetlink.Open();
         return netlink.FindLink(name.Value) is { } link
-            && netlink.ListAddresses(link.Index).FirstOrDefault(a => !a.Address.IsIPv6LinkLocal && !FloatingAddress.Is(a)) is { } own
+            && netlink.ListAddresses(link.Index).FirstOrDefault(a => !a.Address.IsIPv6LinkLocal && !ManagedAddress.Is(a)) is { } own
             ? IpAddress.From(own.Address)
             : null;
     }

@@ -8,177 +8,171 @@ public static class FlowPriority
 
     public static class Classifier
     {
-        internal const ushort TaggedFrame = 300;
+        public const ushort TaggedFrame = 300;
         public const ushort Plaintext = 200;
         public const ushort Refragmented = 140;
         public const ushort Direct = 130;
         public const ushort UnknownDirect = 120;
-        internal const ushort NodeIdentity = 110;
-        internal const ushort EgressRedirect = 107;
-        internal const ushort EgressAnswer = 105;
-        internal const ushort KnownSource = 100;
+        public const ushort NodeIdentity = 110;
+        public const ushort EgressRedirect = 107;
+        public const ushort EgressAnswer = 105;
+        public const ushort KnownSource = 100;
     }
 
-    internal static class SpoofGuard
+    public static class SpoofGuard
     {
-        internal const ushort Overlay = 400;
-        internal const ushort AdvertisementToRouter = 320;
-        internal const ushort OwnResolution = 310;
-        internal const ushort NeighbourDiscovery = 300;
-        internal const ushort OwnAddress = 200;
+        public const ushort Overlay = 400;
+        public const ushort AdvertisementToRouter = 320;
+        public const ushort OwnResolution = 310;
+        public const ushort NeighbourDiscovery = 300;
+        public const ushort OwnAddress = 200;
     }
 
-    internal static class ArpNdResponder
+    public static class ArpNdResponder
     {
-        internal const ushort DuplicateDetection = 300;
-        internal const ushort SendersOwn = 250;
-        internal const ushort Answer = 200;
-        internal const ushort Unanswered = 190;
-        internal const ushort Echo = 150;
-        internal const ushort ToRouter = 100;
+        public const ushort DuplicateDetection = 300;
+        public const ushort SendersOwn = 250;
+        public const ushort Answer = 200;
+        public const ushort Unanswered = 190;
+        public const ushort Echo = 150;
+        public const ushort ToRouter = 100;
     }
 
-    internal static class Conntrack
+    public static class Conntrack
     {
-        internal const ushort OwnFragment = 310;
-        internal const ushort OwnAnswer = 300;
-        internal const ushort Reorder = 260;
-        internal const ushort LookUp = 250;
-        internal const ushort Found = 240;
-        internal const ushort SourceRange = 210;
-        internal const ushort Frontend = 200;
-        internal const ushort OwnAddress = 150;
-        internal const ushort FirstFragment = 145;
-        internal const ushort UnknownPort = 140;
-        internal const ushort Track = 100;
+        public const ushort OwnFragment = 310;
+        public const ushort OwnAnswer = 300;
+        public const ushort Reorder = 260;
+        public const ushort LookUp = 250;
+        public const ushort Found = 240;
+        public const ushort SourceRange = 210;
+        public const ushort Frontend = 200;
+        public const ushort OwnAddress = 150;
+        public const ushort FirstFragment = 145;
+        public const ushort UnknownPort = 140;
+        public const ushort Track = 100;
     }
 
-    internal static class NodePort
+    public static class NodePort
     {
-        internal const ushort Frontend = 200;
-        internal const ushort FirstFragment = 145;
-        internal const ushort Track = 100;
+        public const ushort Frontend = 200;
+        public const ushort FirstFragment = 145;
+        public const ushort Track = 100;
     }
 
-    internal static class ConntrackState
+    public static class ConntrackState
     {
-        internal const ushort LookUp = 450;
-        internal const ushort RefusedToHost = 400;
-        internal const ushort PortClash = 360;
-        internal const ushort PortLookUp = 350;
-        internal const ushort Invalid = 300;
-        internal const ushort NoAnswer = 250;
-        internal const ushort MidStream = 200;
-        internal const ushort Tracked = 100;
+        public const ushort LookUp = 450;
+        public const ushort RefusedToHost = 400;
+        public const ushort PortClash = 360;
+        public const ushort PortLookUp = 350;
+        public const ushort Invalid = 300;
+        public const ushort NoAnswer = 250;
+        public const ushort MidStream = 200;
+        public const ushort Tracked = 100;
     }
 
-    internal static class SourcePort
+    public static class SourcePort
     {
-        internal const ushort Change = 300;
-        internal const ushort Changed = 200;
-        internal const ushort Unchanged = 100;
+        public const ushort Change = 300;
+        public const ushort Changed = 200;
+        public const ushort Unchanged = 100;
     }
 
-    internal static class MidStream
+    public static class MidStream
     {
-        internal const ushort FromServer = 300;
-        internal const ushort ToServer = 200;
-        internal const ushort ToClient = 100;
+        public const ushort FromServer = 300;
+        public const ushort ToServer = 200;
+        public const ushort ToClient = 100;
     }
 
-    internal static class Service
+    public static class Service
     {
-        internal const ushort Invalid = 300;
-        internal const ushort Former = 250;
-        internal const ushort Known = 200;
-        internal const ushort MidStream = 100;
-        internal const ushort Choose = 100;
-        internal const ushort Learned = 100;
+        public const ushort Invalid = 300;
+        public const ushort Former = 250;
+        public const ushort Known = 200;
+        public const ushort MidStream = 100;
+        public const ushort Choose = 100;
+        public const ushort Learned = 100;
     }
 
-    internal static class EndpointConntrack
+    public static class EndpointConntrack
     {
-        internal const ushort OwnAnswer = 300;
-        internal const ushort OwnFragment = 210;
-        internal const ushort Itself = 200;
-        internal const ushort HostToOwnPod = 190;
-        internal const ushort ErrorToPeer = 185;
-        internal const ushort NodeToPeer = 180;
-        internal const ushort OutsideToPeer = 170;
-        internal const ushort ErrorToHost = 165;
-        internal const ushort HostToHost = 160;
-        internal const ushort Track = 100;
+        public const ushort OwnAnswer = 300;
+        public const ushort OwnFragment = 210;
+        public const ushort Itself = 200;
+        public const ushort HostToOwnPod = 190;
+        public const ushort ErrorToPeer = 185;
+        public const ushort NodeToPeer = 180;
+        public const ushort OutsideToPeer = 170;
+        public const ushort ErrorToHost = 165;
+        public const ushort HostToHost = 160;
+        public const ushort Track = 100;
     }
 
-    internal static class ServiceSource
+    public static class ServiceSource
     {
-        internal const ushort Error = 310;
-        internal const ushort Answer = 300;
-        internal const ushort Unasked = 250;
-        internal const ushort Refused = 200;
-        internal const ushort ToPeer = 150;
-        internal const ushort ToHost = 100;
+        public const ushort Error = 310;
+        public const ushort Answer = 300;
+        public const ushort Unasked = 250;
+        public const ushort Refused = 200;
+        public const ushort ToPeer = 150;
+        public const ushort ToHost = 100;
     }
 
     /// <summary>Both directions' three tables. The orders and numbers of rules take the priorities below <see cref="FirstOrder"/>.</summary>
-    internal static class Policy
+    public static class Policy
     {
-        internal const ushort HostReply = 65_100;
-        internal const ushort OwnNode = 65_000;
-        internal const ushort Closed = 64_000;
-        internal const ushort OutsideService = 63_001;
-        internal const ushort Service = 63_000;
-        internal const ushort Isolated = 62_000;
-        internal const ushort AllOfPort = 62_001;
-        internal const ushort AllOfSubject = 62_000;
-        internal const ushort FirstOrder = 60_000;
-        internal const ushort Decision = 60_000;
-        internal const ushort FirstRule = 100;
-        internal const ushort NextRound = 1;
+        public const ushort HostReply = 65_100;
+        public const ushort OwnNode = 65_000;
+        public const ushort Closed = 64_000;
+        public const ushort OutsideService = 63_001;
+        public const ushort Service = 63_000;
+        public const ushort Isolated = 62_000;
+        public const ushort AllOfPort = 62_001;
+        public const ushort AllOfSubject = 62_000;
+        public const ushort FirstOrder = 60_000;
+        public const ushort Decision = 60_000;
+        public const ushort FirstRule = 100;
+        public const ushort NextRound = 1;
     }
 
     public static class Forward
     {
         public const ushort TunneledProbe = 410;
-        internal const ushort ReplyToGateway = 400;
-        internal const ushort Refused = 350;
-        internal const ushort LocalAddress = 300;
-        internal const ushort Routed = 290;
-        internal const ushort EgressToCluster = 220;
-        internal const ushort EgressOfPeer = 210;
-        internal const ushort FromTunnel = 200;
+        public const ushort ReplyToGateway = 400;
+        public const ushort Refused = 350;
+        public const ushort LocalAddress = 300;
+        public const ushort Routed = 290;
+        public const ushort EgressToCluster = 220;
+        public const ushort EgressOfPeer = 210;
+        public const ushort FromTunnel = 200;
         public const ushort DirectPeer = 155;
-        internal const ushort Peer = 150;
-        internal const ushort UnknownInCluster = 100;
-        internal const ushort NotOutside = 70;
-        internal const ushort EgressOfPod = 60;
-        internal const ushort Outside = 50;
+        public const ushort Peer = 150;
+        public const ushort UnknownInCluster = 100;
+        public const ushort NotOutside = 70;
+        public const ushort EgressOfPod = 60;
+        public const ushort Outside = 50;
     }
 
-    internal static class EgressAddress
+    public static class Commit
     {
-        internal const ushort Redirected = 200;
-        internal const ushort Exit = 100;
-    }
-
-    internal static class Commit
-    {
-        internal const ushort Egress = 240;
-        internal const ushort HostToService = 230;
-        internal const ushort ToService = 220;
-        internal const ushort NoLongerToService = 210;
-        internal const ushort FromGateway = 200;
-        internal const ushort TakenOver = 150;
-        internal const ushort New = 100;
+        public const ushort Egress = 240;
+        public const ushort HostToService = 230;
+        public const ushort ToService = 220;
+        public const ushort NoLongerToService = 210;
+        public const ushort FromGateway = 200;
+        public const ushort TakenOver = 150;
+        public const ushort New = 100;
     }
 
     public static class Output
     {
         public const ushort SizeCheck = 340;
-        internal const ushort AnswerToMasqueraded = 330;
-        internal const ushort AnswerOfService = 320;
+        public const ushort AnswerToMasqueraded = 330;
+        public const ushort AnswerOfService = 320;
         public const ushort DirectOfHost = 315;
-        internal const ushort AnswerToEgress = 310;
+        public const ushort AnswerToEgress = 310;
     }
 
     public static class TunnelMtu

@@ -57,7 +57,7 @@ public static class PeerFlows
     }
 
     /// <summary>The peer's VTEPs that this node reaches, each with the own one of the family.</summary>
-    internal static List<(IpAddress Vtep, IpAddress Own)> Ways(NetworkParameters network, Peer peer) =>
+    public static List<(IpAddress Vtep, IpAddress Own)> Ways(NetworkParameters network, Peer peer) =>
         [.. from vtep in peer.Vteps from own in network.TunnelEndpoints ?? network.LocalVteps where own.IsV6 == vtep.IsV6 select (vtep, own)];
 
     /// <summary>The one pair of VTEPs that the peer sends by, which is the first of its own <see cref="Ways"/>; none if there is no common family.</summary>
@@ -65,17 +65,17 @@ public static class PeerFlows
     /// If Classifier matches tunnel addresses of both families, Open vSwitch puts both into the mask of each datapath flow. The kernel refuses these, and
     /// every packet from the tunnel takes the slow path.
     /// </remarks>
-    internal static IEnumerable<(IpAddress Vtep, IpAddress Own)> Inbound(NetworkParameters network, Peer peer) =>
+    public static IEnumerable<(IpAddress Vtep, IpAddress Own)> Inbound(NetworkParameters network, Peer peer) =>
         Ways(network, peer).OrderBy(way => network.LocalVteps.IndexOf(way.Own)).Take(1);
 
     // Match the destination too. A pod behind a peer's masquerading may forge a packet to another address of this node, and it would come from the
     // peer's VTEP. No guard at its source knows all addresses of all nodes.
-    internal static Match Outer(Match match, IpAddress source, IpAddress destination) => source.IsV6
+    public static Match Outer(Match match, IpAddress source, IpAddress destination) => source.IsV6
         ? match.TunIpv6Src(source.ToNet()).TunIpv6Dst(destination.ToNet())
         : match.TunSrc(source.ToNet()).TunDst(destination.ToNet());
 
     /// <summary>The ends of the tunnel that a packet goes through.</summary>
-    internal static IEnumerable<FlowAction> Ends(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way) =>
+    public static IEnumerable<FlowAction> Ends(NetworkParameters network, (IpAddress Vtep, IpAddress Own) way) =>
     [
         .. network.SetsTunnelSource ? [FlowAction.SetField(way.Own.IsV6 ? OxmField.TunIpv6Src : OxmField.TunSrc, way.Own.ToNet())] : Array.Empty<FlowAction>(),
         FlowAction.SetField(way.Vtep.IsV6 ? OxmField.TunIpv6Dst : OxmField.TunDst, way.Vtep.ToNet()),
@@ -89,7 +89,7 @@ public static class PeerFlows
     /// <summary>Sends a packet through the tunnel.</summary>
     /// <param name="tunnel">Sets the tunnel's key and ends.</param>
     /// <param name="mac">The frame's destination; null: the virtual MAC.</param>
-    internal static ActionList Through(NetworkParameters network, ActionList tunnel, MacAddress? mac = null) =>
+    public static ActionList Through(NetworkParameters network, ActionList tunnel, MacAddress? mac = null) =>
     [
         FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),
         FlowAction.SetField(OxmField.EthDst, (mac ?? network.VirtualMac).Bits),

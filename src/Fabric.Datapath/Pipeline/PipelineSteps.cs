@@ -38,7 +38,7 @@ public static class PipelineSteps
 
     /// <summary>
     /// Takes a hop from the TTL between pods of the default network, which have a router between them. All addresses of a virtual network are on one
-    /// link, where some protocols allow no hop (BGP, RFC 5082).
+    /// link, where some protocols allow no hop (RFC 5082).
     /// </summary>
     public static ActionList Hop(NetworkParameters network) => network.Gateway is null ? [] : [FlowAction.DecTtl];
 

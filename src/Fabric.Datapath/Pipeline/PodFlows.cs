@@ -40,7 +40,7 @@ public static class PodFlows
     }
 
     /// <summary>The MACs of a frame to the pod.</summary>
-    internal static ActionList Deliver(NetworkParameters network, PodEndpoint pod) =>
+    public static ActionList Deliver(NetworkParameters network, PodEndpoint pod) =>
         [FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.SetField(OxmField.EthDst, pod.Mac.Bits)];
 
     internal static ActionList Leave(PodEndpoint pod) => [FlowAction.Load(RegisterLayout.OutPort, pod.Port.Value), Goto(AfterForward)];

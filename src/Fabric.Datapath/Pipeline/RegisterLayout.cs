@@ -1,5 +1,4 @@
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 
 namespace Fabric.Datapath.Pipeline;
 
@@ -24,9 +23,6 @@ public static class RegisterLayout
     /// <summary>reg0[5]: the destination was a Service's, and is its endpoint's.</summary>
     public static Subfield Translated { get; } = OxmField.Registers[0][5, 5];
 
-    /// <summary>reg0[6]: the Service has no endpoint, so the host is to refuse the connection.</summary>
-    public static Subfield Refused => ServiceGroups.Refused;
-
     /// <summary>reg0[7]: the source was changed: an outside client's address to the gateway's, or a pod's port after a clash.</summary>
     public static Subfield Masqueraded { get; } = OxmField.Registers[0][7, 7];
 
@@ -36,12 +32,6 @@ public static class RegisterLayout
     /// <summary>reg0[9]: the packet is to a Service in the middle of a connection, and its network's zone has been asked for that.</summary>
     public static Subfield Former { get; } = OxmField.Registers[0][9, 9];
 
-    /// <summary>
-    /// reg0[10]: came through the tunnel under a key of egress. With an <see cref="EgressNumber"/> it is a peer's packet to the outside, without one an answer
-    /// from there to a pod of this node.
-    /// </summary>
-    public static Subfield OfEgress { get; } = OxmField.Registers[0][10, 10];
-
     /// <summary>reg0[11]: the packet has been looked up in the Services' zone without translation (<c>ServiceLookupFlows</c>).</summary>
     public static Subfield LookedUp { get; } = OxmField.Registers[0][11, 11];
 
@@ -50,9 +40,6 @@ public static class RegisterLayout
 
     /// <summary>reg0[13]: a fragment that is not to a Service has been through <c>UserspaceFragmentFlows</c>.</summary>
     public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
-
-    /// <summary>reg0[14]: a learned flow has set the tunnel's ends to the node that holds the packet's egress IP.</summary>
-    public static Subfield Redirected { get; } = OxmField.Registers[0][14, 14];
 
     /// <summary>reg0[15]: the packet comes from a peer, or goes to one, without encapsulation.</summary>
     public static Subfield Direct { get; } = OxmField.Registers[0][15, 15];
@@ -90,11 +77,8 @@ public static class RegisterLayout
     /// <summary>reg8: the number of the group that chooses the Service's endpoint.</summary>
     public static Subfield ServiceGroup { get; } = OxmField.Registers[8].All;
 
-    /// <summary>reg9: the number of the endpoint that the client keeps; 0: none.</summary>
-    public static Subfield KeptEndpoint => ServiceGroups.KeptEndpoint;
-
-    /// <summary>reg10[0..11]: the egress object under whose address the packet leaves the cluster; 0: none.</summary>
-    public static Subfield EgressNumber { get; } = OxmField.Registers[10][0, 11];
+    /// <summary>The bits of <see cref="ServiceGroup"/> that name the Service's port.</summary>
+    public const uint FrontendMask = (1 << 20) - 1;
 
     /// <summary>The value of <see cref="SourceAndNode"/>.</summary>
     internal static uint Encode(PacketSource source, bool fromNode = false) =>

@@ -40,7 +40,7 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
     }
 
     /// <summary>The refusal for the pod of a port; none if the port has no pod.</summary>
-    internal static IEnumerable<FlowRefusal> OfPod(PortState? port, string reason) =>
+    public static IEnumerable<FlowRefusal> OfPod(PortState? port, string reason) =>
         port?.Request?.Pod is { } pod ? [new FlowRefusal(Pod, pod.Namespace, pod.Name, reason)] : [];
 
     private static IEnumerable<FlowRefusal> BlockedPods(RefusedPart part, NodeState state, FlowPlan plan) =>

@@ -17,13 +17,4 @@ public enum FlowKind : byte
 
     /// <summary>A pod on this node.</summary>
     Pod = 3,
-
-    /// <summary>A Service.</summary>
-    Service = 4,
-
-    /// <summary>The policies that select pods of this node.</summary>
-    Policy = 5,
-
-    /// <summary>Under which address pods leave the cluster.</summary>
-    Egress = 6,
 }

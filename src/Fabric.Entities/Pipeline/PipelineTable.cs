@@ -67,12 +67,6 @@ public enum PipelineTable : byte
     /// <summary>Chooses the way out: local pod, peer or gateway.</summary>
     Forward = 110,
 
-    /// <summary>Has learned flows for egress IPs whose node has told this bridge of them directly.</summary>
-    EgressRedirect = 111,
-
-    /// <summary>Leads packets that leave the cluster under a fixed address to the node that has it, or to the host.</summary>
-    EgressAddress = 112,
-
     /// <summary>Rules that no namespace can overrule, for connections to pods of this node.</summary>
     IngressAdmin = 115,
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -21,6 +20,8 @@ public sealed class PastAnswers
 
     /// <summary>The node's state at the moment.</summary>
     public StateAt At => _at;
+
+    public NodeHistory History => _history;
 
     /// <param name="at">The journal's newest moment if null.</param>
     /// <exception cref="HistoryException">The journal does not know that moment.</exception>
@@ -67,27 +68,6 @@ public sealed class PastAnswers
         var asOf = _at.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = members.StoppedAt } : _at.AsOf;
         return new MembersAnswer(
             _at.At, _at.Node, null, PeerAnswers.Members(members.With(_at.State), members.State.Singleton?.Node), asOf);
-    }
-
-    /// <exception cref="HistoryException">The journal does not tell who had which address then.</exception>
-    public async Task<AddressesAnswer> AddressesAsync(CancellationToken cancellationToken)
-    {
-        var addresses = await PastStreams.ReadAsync(_history.Journal, FollowedStreams.Addresses, _at.State.Ordering, cancellationToken)
-            ?? throw new HistoryException($"the journal at {_history.Path} does not tell who had which address of the cluster at #{_at.State.Ordering}: "
-                + "this node had not read that yet, or retention has dropped it; fabric events --kind observed shows what is left");
-        var places = await PastStreams.ReadAsync(_history.Journal, FollowedStreams.AddressPlaces, _at.State.Ordering, cancellationToken);
-        var asOf = _at.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = addresses.StoppedAt ?? places?.StoppedAt } : _at.AsOf;
-        return FloatingAnswers.Addresses(_at with { AsOf = asOf }, addresses.State, places?.State);
-    }
-
-    public PoliciesAnswer Policies() => PolicyAnswers.Policies(_at, null, [], []);
-
-    /// <exception cref="HistoryException">There is no journal of Services, or it does not reach back so far.</exception>
-    public async Task<ServicesAnswer> ServicesAsync(CancellationToken cancellationToken)
-    {
-        var past = await ServiceHistory.AtAsync(_history.Path, ServiceHistory.TimeOf(_history, _at.At), cancellationToken);
-        var asOf = _at.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = past.StoppedAt } : _at.AsOf;
-        return ServiceAnswers.Services(_at with { State = _at.State.With(past.State), AsOf = asOf }, [], []);
     }
 
     public async Task<FlowsAnswer> FlowsAsync(CancellationToken cancellationToken)

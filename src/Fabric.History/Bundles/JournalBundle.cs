@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.IO.Compression;
 using Fabric.Actors;
 using Fabric.Entities;
@@ -8,8 +9,8 @@ namespace Fabric.History;
 
 /// <summary>A journal, or a part of one, in one compressed file: for a bug report, and to be replayed on another machine.</summary>
 /// <remarks>
-/// It is a journal's copy (docs/journal-format.md) through gzip(1), and behind it one of the journal of Services, if there is any. SQLite reads a file only as
-/// far as its header says, so whoever knows nothing of the second one still reads the first.
+/// It is a journal's copy (docs/journal-format.md) through gzip(1), and behind it one of each <see cref="FeatureJournal"/> that has events. SQLite reads
+/// a file only as far as its header says, so a version that doesn't know the others still reads the first.
 /// </remarks>
 public static class JournalBundle
 {
@@ -35,26 +36,28 @@ public static class JournalBundle
     /// <param name="since">Null, or before the journal's beginning: all that there is.</param>
     /// <param name="until">Null: up to now.</param>
     /// <param name="redaction">Gives names and addresses pseudonyms; null keeps them.</param>
-    /// <returns>The range's first and last ordering; and why the journal of Services is not in the bundle, null if it is, or if there is none.</returns>
+    /// <returns>The range's first and last ordering; and a sentence for each feature's journal that is missing in the bundle.</returns>
     /// <exception cref="HistoryException">The range has no event, or the file exists.</exception>
     /// <exception cref="JournalException">The journal can't be read.</exception>
-    public static async Task<(long First, long Last, string? WithoutServices)> ExportAsync(
+    public static async Task<(long First, long Last, ImmutableArray<string> Missing)> ExportAsync(
         NodeHistory history, string bundle, EventBound? since, EventBound? until, Redaction? redaction, CancellationToken cancellationToken)
     {
         if (File.Exists(bundle))
             throw new HistoryException($"{bundle} already exists");
         var range = await RangeAsync(history, since, until, cancellationToken);
-        var (copy, ofServices) = ($"{bundle}.{Environment.ProcessId}.db", $"{bundle}.{Environment.ProcessId}.services.db");
-        string? fault;
+        string[] copies = [.. FeatureJournal.All.Select(journal => journal.FileName).Prepend("db").Select(name => $"{bundle}.{Environment.ProcessId}.{name}")];
+        var missing = ImmutableArray.CreateBuilder<string>();
         try
         {
-            await history.CopyAsync(copy, range, redaction, cancellationToken);
-            fault = await CopyServicesAsync(history, range, until?.Time, ofServices, redaction, cancellationToken);
-            await using var to = new GZipStream(new FileStream(bundle, FileMode.CreateNew), CompressionLevel.Fastest);
-            foreach (var file in (string[])[copy, ofServices])
+            await history.CopyAsync(copies[0], range, redaction, cancellationToken);
+            foreach (var (journal, copy) in FeatureJournal.All.Zip(copies.Skip(1)))
             {
-                if (!File.Exists(file))
-                    continue;
+                if (await CopyAsync(journal, history, range, until?.Time, copy, redaction, cancellationToken) is { } fault)
+                    missing.Add($"the journal of {journal.Title} is not in the bundle: {fault}");
+            }
+            await using var to = new GZipStream(new FileStream(bundle, FileMode.CreateNew), CompressionLevel.Fastest);
+            foreach (var file in copies.Where(File.Exists))
+            {
                 await using var from = File.OpenRead(file);
                 await from.CopyToAsync(to, cancellationToken);
             }
@@ -66,10 +69,9 @@ public static class JournalBundle
         }
         finally
         {
-            File.Delete(copy);
-            File.Delete(ofServices);
+            Array.ForEach(copies, File.Delete);
         }
-        return (range.After + 1, range.Through, fault);
+        return (range.After + 1, range.Through, missing.ToImmutable());
     }
 
     /// <summary>Where a bundle begins that tells everything from this time on, the state of that moment included.</summary>
@@ -82,16 +84,17 @@ public static class JournalBundle
     /// <exception cref="HistoryException">The file is no bundle, or the folder has a journal already.</exception>
     public static async Task<string> UnpackAsync(string bundle, string folder, CancellationToken cancellationToken)
     {
-        var (path, ofServices) = (Path.Combine(folder, "journal.db"), Path.Combine(folder, ServiceHistory.FileName));
-        if (new[] { path, ofServices }.FirstOrDefault(File.Exists) is { } there)
+        var path = Path.Combine(folder, "journal.db");
+        string[] files = [path, .. FeatureJournal.All.Select(journal => journal.PathBeside(path))];
+        if (files.FirstOrDefault(File.Exists) is { } there)
             throw new HistoryException($"{there} already exists: name another folder");
         Directory.CreateDirectory(folder);
         try
         {
-            await using var from = new GZipStream(File.OpenRead(bundle), CompressionMode.Decompress);
-            await using var to = new FileStream(path, FileMode.CreateNew);
-            await from.CopyToAsync(to, cancellationToken);
-            await CutServicesAsync(to, ofServices, cancellationToken);
+            await using (var from = new GZipStream(File.OpenRead(bundle), CompressionMode.Decompress))
+            await using (var to = new FileStream(path, FileMode.CreateNew))
+                await from.CopyToAsync(to, cancellationToken);
+            await SplitAsync(path, cancellationToken);
             return path;
         }
         catch (InvalidDataException e)
@@ -101,30 +104,29 @@ public static class JournalBundle
         }
         catch
         {
-            File.Delete(path);
-            File.Delete(ofServices);
+            Array.ForEach(files, File.Delete);
             throw;
         }
     }
 
-    /// <summary>Copies what the journal of Services has of the range's time, with the state at its beginning.</summary>
+    /// <summary>Copies what a feature's journal has of the range's time, with the state at its beginning.</summary>
     /// <returns>Null; or why there is no copy.</returns>
-    private static async Task<string?> CopyServicesAsync(
-        NodeHistory history, JournalRange range, DateTimeOffset? until, string copy, Redaction? redaction, CancellationToken cancellationToken)
+    private static async Task<string?> CopyAsync(FeatureJournal journal, NodeHistory history, JournalRange range, DateTimeOffset? until, string copy,
+        Redaction? redaction, CancellationToken cancellationToken)
     {
         try
         {
-            await using var services = await ServiceHistory.OpenAsync(history.Path, cancellationToken);
-            if (services is null)
+            await using var own = await journal.OpenBesideAsync(history.Path, cancellationToken);
+            if (own is null)
                 return null;
-            until ??= ServiceHistory.TimeOf(history, (await history.MomentAsync(new EventBound(range.Through, null), cancellationToken)).Time);
-            var end = await ServiceHistory.AtAsync(services, until, cancellationToken);
-            var begin = range.After < history.Horizon.FirstOrdering ? null : await ServiceHistory.AtAsync(
-                services, (await history.MomentAsync(new EventBound(range.After, null), cancellationToken)).Time, cancellationToken);
+            until ??= FeatureJournal.TimeOf(history, (await history.MomentAsync(new EventBound(range.Through, null), cancellationToken)).Time);
+            var end = await journal.AtAsync(own, until, cancellationToken);
+            var begin = range.After < history.Horizon.FirstOrdering ? null : await journal.AtAsync(
+                own, (await history.MomentAsync(new EventBound(range.After, null), cancellationToken)).Time, cancellationToken);
             if (end is null or { Ordering: 0 })
-                return end is null ? "their journal has dropped the events of that time" : null;
-            await services.CopyAsync(copy, begin is null or { Ordering: 0 } ? new JournalRange(0, end.Ordering, null, null)
-                : new JournalRange(begin.Ordering, end.Ordering, ServiceStateSnapshot.Of(begin.State, begin.Ordering), null), redaction, cancellationToken);
+                return end is null ? "it has dropped the events of that time" : null;
+            await own.CopyAsync(copy, begin is null or { Ordering: 0 } ? new JournalRange(0, end.Ordering, null, null)
+                : new JournalRange(begin.Ordering, end.Ordering, journal.ToSnapshot(begin.State, begin.Ordering), null), redaction, cancellationToken);
             return null;
         }
         catch (JournalException e)
@@ -134,22 +136,52 @@ public static class JournalBundle
         }
     }
 
-    /// <summary>Moves what is behind the journal's last page into a file of its own.</summary>
-    private static async Task CutServicesAsync(FileStream unpacked, string path, CancellationToken cancellationToken)
+    /// <summary>Moves the journals behind the first into files of their own. One of a feature that this program lacks is dropped.</summary>
+    private static async Task SplitAsync(string path, CancellationToken cancellationToken)
     {
+        var (part, rest) = ($"{path}.part", $"{path}.rest");
+        try
+        {
+            for (var hasMore = await CutAsync(path, rest, cancellationToken); hasMore;)
+            {
+                File.Move(rest, part, overwrite: true);
+                hasMore = await CutAsync(part, rest, cancellationToken);
+                if (await OwnerOfAsync(part, cancellationToken) is { } journal)
+                    File.Move(part, journal.PathBeside(path));
+            }
+        }
+        finally
+        {
+            File.Delete(part);
+            File.Delete(rest);
+        }
+    }
+
+    private static async Task<FeatureJournal?> OwnerOfAsync(string path, CancellationToken cancellationToken)
+    {
+        await using var file = SqliteNodeJournal.OpenReadOnly(path);
+        var kinds = (await file.FindStreamsAsync("", cancellationToken)).Select(stream => stream.Kind).ToHashSet();
+        return FeatureJournal.All.FirstOrDefault(journal => kinds.Contains(journal.Events.StreamKind!) || kinds.Contains(journal.SnapshotId.Kind));
+    }
+
+    /// <summary>Moves what is behind a journal's last page into another file.</summary>
+    /// <returns>False if nothing is.</returns>
+    private static async Task<bool> CutAsync(string path, string rest, CancellationToken cancellationToken)
+    {
+        await using var unpacked = new FileStream(path, FileMode.Open);
         // The size of a page and their number (SQLite file format, 1.3).
         var header = new byte[32];
-        unpacked.Position = 0;
         if (await unpacked.ReadAtLeastAsync(header, header.Length, throwOnEndOfStream: false, cancellationToken) < header.Length)
-            return;
+            return false;
         var page = BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(16)) is var size && size == 1 ? 1 << 16 : size;
         var end = page * (long)BinaryPrimitives.ReadUInt32BigEndian(header.AsSpan(28));
         if (end == 0 || end >= unpacked.Length)
-            return;
+            return false;
         unpacked.Position = end;
-        await using (var to = new FileStream(path, FileMode.Create))
+        await using (var to = new FileStream(rest, FileMode.Create))
             await unpacked.CopyToAsync(to, cancellationToken);
         unpacked.SetLength(end);
+        return true;
     }
 
     private static async Task<JournalRange> RangeAsync(

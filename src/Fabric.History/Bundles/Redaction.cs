@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using Fabric.Actors;
 using Fabric.Entities;
@@ -20,6 +21,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private readonly Dictionary<string, string> _known = new(StringComparer.Ordinal);
     private readonly Dictionary<long, long> _texts = [];
     private readonly Dictionary<long, long> _causes = [];
+    private PayloadRedactor? _payloads;
 
     /// <summary>What is replaced in a text besides its addresses.</summary>
     private enum Replace
@@ -47,8 +49,8 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     /// <summary>Replaces the addresses and unknown words of a text, but no name that is a common word.</summary>
     public string RedactIdentifier(string text) => Sentence(text, Replace.Unknown);
 
-    /// <summary>Redacts the JSON of a flow or a pod in the file of flow records.</summary>
-    internal ReadOnlyMemory<byte> RedactJson(ReadOnlyMemory<byte> json, bool isPod) => Payload(json, isPod ? "pod" : "");
+    /// <summary>Redacts JSON that was written from a type.</summary>
+    public ReadOnlyMemory<byte> RedactJson(ReadOnlyMemory<byte> json, JsonTypeInfo? type) => (_payloads ??= new PayloadRedactor(this)).Redact(json, type);
 
     public void Learn(EventEnvelope e) => Event(e);
 
@@ -74,11 +76,11 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         CommitId = Commit(e.CommitId),
         Causation = e.Causation is { } cause ? new Causation(Stream(cause.Stream), cause.SequenceNr) : null,
         ObjectRef = Object(e.ObjectRef),
-        Payload = Payload(e.Payload, e.Stream.Kind),
+        Payload = RedactJson(e.Payload, StoredTypes.Find(e.Manifest)),
         Event = null,
     };
 
-    public Snapshot Snapshot(Snapshot snapshot) => snapshot with { Payload = Payload(snapshot.Payload, snapshot.Stream.Kind) };
+    public Snapshot Snapshot(Snapshot snapshot) => snapshot with { Payload = RedactJson(snapshot.Payload, StoredTypes.Find(snapshot.Manifest)) };
 
     private CommitId Commit(CommitId commit) => commit with { Writer = Node(commit.Writer) };
 
@@ -96,9 +98,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         };
         if (redacted != stream)
             _causes.TryAdd(CauseSet.Of(stream).Id, CauseSet.Of(redacted).Id);
-        // The flows of Services name a stream that is in another journal.
-        if (stream.Kind == "node" && redacted != stream)
-            Stream(new PersistenceId(ServiceEvents.Kind, stream.Key));
+        // A feature's flows may name a stream that is in its own journal.
+        foreach (var journal in stream.Kind == NodeLife.PersistenceKind && redacted != stream ? FeatureJournal.All : [])
+            Stream(new PersistenceId(journal.Events.StreamKind!, stream.Key));
         return redacted;
     }
 

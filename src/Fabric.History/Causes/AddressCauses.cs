@@ -18,7 +18,6 @@ public sealed class AddressCauses(NodeHistory history)
         found.AddRange(await HeldAsync(address, past, cancellationToken));
         found.AddRange(await OwnAsync(address, past, cancellationToken));
         found.AddRange(await PeersAsync(address, past, cancellationToken));
-        found.AddRange(await new FloatingCauses(history).ExplainAsync(address, past.Moment, cancellationToken));
         if (found.Count == 0)
             found.AddRange(await FreeAsync(address, past, cancellationToken));
         foreach (var feature in InstalledFeatures.Of<IAddressSource>())

@@ -15,6 +15,9 @@ public interface IFlowOwner : IContribution
     /// <summary>An owner in words; null if it belongs to another feature.</summary>
     string? Describe(PersistenceId owner);
 
+    /// <summary>The name of a table that only this feature uses; null for any other.</summary>
+    string? NameOfTable(PipelineTable table) => null;
+
     /// <summary>The journal's streams with the events of one of its owners.</summary>
     Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
 

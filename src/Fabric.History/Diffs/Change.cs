@@ -3,7 +3,7 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A change, and the events that explain it.</summary>
-internal sealed record Change(ChangeEntry Entry, ToldBy? Told)
+public sealed record Change(ChangeEntry Entry, ToldBy? Told)
 {
     public const string Added = "added";
     public const string Removed = "removed";

@@ -51,14 +51,12 @@ public sealed class NodeDifference
             StateItems.Of(_before.State, members.Before).Where(_scope.Includes), StateItems.Of(_after.State, members.After).Where(_scope.Includes))];
         var flows = await FlowDifference.OfAsync(_history, _before.State, _after.State, _scope, cancellationToken);
         return new DiffAnswer(node, PastAnswers.AsOf(_history, _before), PastAnswers.AsOf(_history, _after),
-            await GroupAsync([.. items, .. flows],
-                _scope.IsAll ? await ServiceDifference.OfAsync(_history, _before.Moment, _after.Moment, cancellationToken) : [], cancellationToken),
+            await GroupAsync([.. items, .. flows], cancellationToken),
             await PodsBetweenAsync(cancellationToken),
             members.After is { } known ? await MembersBetweenAsync(known, items, cancellationToken) : []);
     }
 
-    private async Task<ImmutableArray<ChangeGroup>> GroupAsync(
-        IEnumerable<Change> differences, IEnumerable<(CauseEntry? Cause, ChangeEntry Change)> ofServices, CancellationToken cancellationToken)
+    private async Task<ImmutableArray<ChangeGroup>> GroupAsync(IEnumerable<Change> differences, CancellationToken cancellationToken)
     {
         var causes = new Dictionary<ToldBy, CauseEntry?>();
         var groups = new List<(CauseEntry? Cause, ChangeEntry Change)>();
@@ -69,11 +67,14 @@ public sealed class NodeDifference
                 causes[told] = cause = await CauseAsync(told, cancellationToken);
             groups.Add((cause, difference.Entry));
         }
-        // The events of Services are in a journal of their own, with its own order.
-        var ofNode = GroupsOf(groups);
-        var merged = GroupsOf(ofServices).Aggregate(ofNode, (all, next) =>
-            all.FindIndex(g => g.Cause is null || next.Cause is { } cause && g.Cause.Time > cause.Time) is >= 0 and var later
-                ? all.Insert(later, next) : all.Add(next));
+        var merged = GroupsOf(groups);
+        // A feature's own journal has its own order, so its groups are inserted by time.
+        foreach (var feature in _scope.IsAll ? InstalledFeatures.Of<IJournalDiffSource>() : [])
+        {
+            merged = GroupsOf(await feature.ChangesAsync(_history, _before.Moment, _after.Moment, cancellationToken)).Aggregate(merged, (all, next) =>
+                all.FindIndex(g => g.Cause is null || next.Cause is { } cause && g.Cause.Time > cause.Time) is >= 0 and var later
+                    ? all.Insert(later, next) : all.Add(next));
+        }
         return [.. merged];
 
         static ImmutableList<ChangeGroup> GroupsOf(IEnumerable<(CauseEntry? Cause, ChangeEntry Change)> differences) =>

@@ -14,17 +14,10 @@ public sealed record Difference(string What, string Subject, string? Wanted, str
     public string? Remedy { get; init; }
 }
 
-/// <summary>How to find an event: as a stream's last one of a kind, as the one that carried a text, or as the last that changed a Service's port.</summary>
+/// <summary>How to find an event: as a stream's last one of a kind, as the one that carried a text, or in a way that only a feature knows.</summary>
 public abstract record Because
 {
-    private Because()
-    {
-    }
-
     public sealed record Event(PersistenceId Stream, string Name) : Because;
 
     public sealed record Text(long Id) : Because;
-
-    /// <remarks>It is in the journal of Services.</remarks>
-    public sealed record Frontend(uint Id) : Because;
 }

@@ -9,7 +9,7 @@ public static class KernelComparison
 {
     public static IEnumerable<Difference> Of(NodeState state, LiveKernel live) =>
         [.. state.Ports.Where(p => p.Value.Stage == PortStage.Ready).SelectMany(p => OfPod(p.Key, p.Value, live)),
-            .. state.Bridge.Configured is { } bridge ? OfGateway(bridge, state.Services.Scope, live.Gateway) : []];
+            .. state.Bridge.Configured is { } bridge ? OfGateway(bridge, state.ProxyScope, live.Gateway) : []];
 
     private static IEnumerable<Difference> OfPod(AttachmentId attachment, PortState port, LiveKernel live)
     {

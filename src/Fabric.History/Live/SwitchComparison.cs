@@ -4,7 +4,6 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
-using Fabric.Services;
 using OfPort = Fabric.Messages.OfPort;
 
 namespace Fabric.History;
@@ -14,7 +13,7 @@ public static class SwitchComparison
 {
     /// <param name="texts">The texts of the state's flows.</param>
     public static IEnumerable<Difference> Of(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
-        state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state.Services, live), .. Ports(state, bridge, live.Rows)] : [];
+        state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state, live), .. Ports(state, bridge, live.Rows)] : [];
 
     /// <summary>Of Fabric's flows, only those that the bridge learns by itself expire.</summary>
     private static bool IsLearned(Flow flow) => (flow.IdleTimeout > 0 || flow.HardTimeout > 0) && Cookie.TryRead(flow.Cookie, out _);
@@ -38,22 +37,15 @@ public static class SwitchComparison
             yield return new Difference("foreign flow", $"table {flow.Table}", null, flow.ToString(), null);
     }
 
-    private static IEnumerable<Difference> Groups(ServiceState services, LiveSwitch live)
+    private static IEnumerable<Difference> Groups(NodeState state, LiveSwitch live)
     {
-        var there = live.Groups.ToDictionary(group => group.Id);
-        var isServed = services.Scope != ServiceScope.Off;
-        foreach (var frontend in isServed ? services.Frontends : [])
+        var (there, features) = (live.Groups.ToDictionary(group => group.Id), InstalledFeatures.Of<IGroupOwner>());
+        foreach (var (group, subject, because) in features.SelectMany(feature => feature.GroupsOf(state)))
         {
-            foreach (var group in FrontendGroups.For(frontend, services.Scope))
-            {
-                if (there.Remove(group.Id, out var found) && found.Equals(group))
-                    continue;
-                yield return new Difference(found is null ? "group missing" : "group changed", $"Service {frontend}", group.ToString(), found?.ToString(),
-                    new Because.Frontend(frontend.Id));
-            }
+            if (!there.Remove(group.Id, out var found) || !found.Equals(group))
+                yield return new Difference(found is null ? "group missing" : "group changed", subject, group.ToString(), found?.ToString(), because);
         }
-        // A copy of a journal may lack that of Services.
-        foreach (var group in there.Values.Where(group => isServed || !ServiceGroups.IsOne(group)))
+        foreach (var group in there.Values.Where(group => !features.Any(feature => feature.MayOwn(group, state))))
             yield return new Difference("foreign group", $"group {group.Id}", null, group.ToString(), null);
     }
 

@@ -47,7 +47,7 @@ public sealed record TrackerLoad(string DatapathType, ImmutableArray<ConntrackLi
     {
         if (state.Bridge.Configured is not { } bridge)
             return new TrackerLoad("", []);
-        int[] services = state.Services.Scope == ServiceScope.Off ? [] : [NodeNetworks.ServiceZone];
+        int[] services = state.ProxyScope == ServiceScope.Off ? [] : [NodeNetworks.ServiceZone];
         int[] zones = [.. state.Networks.Values.Select(n => n.ConntrackZone).Append(bridge.ConntrackZone).Concat(services).Distinct().Order()];
         var limits = await ConntrackLimits.ReadAsync(UnixctlClient.Find(runDirectory), bridge.DatapathType, zones, cancellationToken);
         return new TrackerLoad(bridge.DatapathType, limits.Any(l => l.Zone is null) || OfKernel(settings) is not { } all ? limits : limits.Insert(0, all));

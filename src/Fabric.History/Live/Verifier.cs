@@ -15,16 +15,13 @@ public sealed class Verifier(string journal, string database, string runDirector
     /// </summary>
     private const int MostLooks = 3;
 
-    /// <summary>Services are recorded up to a second after the bridge has them.</summary>
-    private static readonly TimeSpan ServicesRecorded = TimeSpan.FromSeconds(2);
-
     /// <exception cref="HistoryException">The journal knows no bridge, or Open vSwitch or the kernel does not answer.</exception>
     public async Task<Verification> VerifyAsync(CancellationToken cancellationToken)
     {
         // What the first look finds is never shown, and a cause may lie at the beginning of a journal.
-        var (found, hasServices) = await LookAsync(withCauses: false, cancellationToken);
-        if (hasServices && !found.Differences.IsEmpty)
-            await Task.Delay(ServicesRecorded, time, cancellationToken);
+        var (found, delay) = await LookAsync(withCauses: false, cancellationToken);
+        if (delay > TimeSpan.Zero && !found.Differences.IsEmpty)
+            await Task.Delay(delay, time, cancellationToken);
         for (var looks = 1; looks < MostLooks && !found.Differences.IsEmpty; looks++)
         {
             var (ordering, seen) = (found.Ordering, found.Differences.Select(d => d with { Because = null }).ToHashSet());
@@ -36,15 +33,13 @@ public sealed class Verifier(string journal, string database, string runDirector
         return found;
     }
 
-    private async Task<(Verification Found, bool HasServices)> LookAsync(bool withCauses, CancellationToken cancellationToken)
+    private async Task<(Verification Found, TimeSpan RecordingDelay)> LookAsync(bool withCauses, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var past = await history.StateAsync((EventBound?)null, cancellationToken);
-        await using var services = await ServiceHistory.OpenAsync(history.Path, cancellationToken);
-        var served = services is null ? null : await ServiceHistory.AtAsync(services, null, cancellationToken);
-        if ((past.StoppedAt ?? served?.StoppedAt) is { } stop)
+        var past = await FeatureStates.CompleteAsync(history, await history.StateAsync((EventBound?)null, cancellationToken), cancellationToken);
+        if (past.StoppedAt is { } stop)
             throw new HistoryException($"{stop}: verify with the version that wrote it, or a newer one");
-        var state = past.State.With(served?.State ?? ServiceState.Empty);
+        var state = past.State;
         if (state.Bridge.Configured is not { } bridge)
             throw new HistoryException($"the journal at {history.Path} knows no bridge yet: there is nothing to compare");
         var ovs = await LiveSwitch.ReadAsync(bridge.Bridge, database, runDirectory, time, cancellationToken);
@@ -57,20 +52,20 @@ public sealed class Verifier(string journal, string database, string runDirector
         ];
         if (!withCauses)
             all = [.. all.Select(d => d with { Because = null })];
-        var changes = served is null ? [] : await ServiceHistory.LastChangesAsync(
-            services!, served.Ordering, [.. all.Select(d => d.Because).OfType<Because.Frontend>().Select(f => f.Id)], cancellationToken);
+        var ofGroups = new Dictionary<Because, EventEntry>();
+        foreach (var feature in InstalledFeatures.Of<IGroupOwner>())
+            ofGroups = ofGroups.Concat(await feature.FindCausesAsync(history, all.Select(d => d.Because).OfType<Because>(), cancellationToken)).ToDictionary();
         var differences = ImmutableArray.CreateBuilder<DifferenceEntry>();
         foreach (var d in all)
         {
-            var (because, catalog) = d.Because is Because.Frontend frontend
-                ? (changes.GetValueOrDefault(frontend.Id), ServiceEvents.Catalog)
-                : (d.Because is null ? null : await history.FindAsync(d.Because, cancellationToken), NodeHistory.Catalog);
-            differences.Add(new DifferenceEntry(d.What, d.Subject, d.Wanted, d.Found,
-                because is null ? null : EventEntries.Of(because.Envelope, catalog, withPayload: false)) { Remedy = d.Remedy });
+            var because = d.Because is null ? null
+                : await history.FindAsync(d.Because, cancellationToken) is { } e ? EventEntries.Of(e.Envelope, NodeHistory.Catalog, withPayload: false)
+                : ofGroups.GetValueOrDefault(d.Because);
+            differences.Add(new DifferenceEntry(d.What, d.Subject, d.Wanted, d.Found, because) { Remedy = d.Remedy });
         }
         var ready = state.Ports.Values.Count(p => p.Stage == PortStage.Ready);
         var found = new Verification(time.GetUtcNow(), history.Path, state.Ordering, bridge.Bridge, state.Flows.Programmed.Count, ready,
             ready - kernel.Pods.Count, differences.ToImmutable());
-        return (found, state.Services.Scope != ServiceScope.Off);
+        return (found, FeatureJournal.All.Select(own => own.RecordingDelay(state)).DefaultIfEmpty().Max());
     }
 }

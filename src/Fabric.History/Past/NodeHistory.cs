@@ -31,6 +31,9 @@ public sealed partial class NodeHistory : IAsyncDisposable
 
     public static EventCatalog Catalog => NodeEvents.Catalog;
 
+    /// <summary>The events of this file.</summary>
+    public EventCatalog Events => _events;
+
     /// <summary>Where the journal's knowledge began and ended when it was opened.</summary>
     public JournalHorizon Horizon { get; }
 
@@ -39,7 +42,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     public static Task<NodeHistory> OpenAsync(string path, CancellationToken cancellationToken) =>
         OpenAsync(path, Catalog, NodeStateSnapshot.Id, cancellationToken);
 
-    /// <param name="events">What the file's events are: the node's own, or those of its journal of Services.</param>
+    /// <param name="events">What the file's events are: the node's own, or those of a feature's journal.</param>
     /// <param name="fold">The stream whose snapshots are the fold over them.</param>
     internal static async Task<NodeHistory> OpenAsync(string path, EventCatalog events, PersistenceId fold, CancellationToken cancellationToken)
     {

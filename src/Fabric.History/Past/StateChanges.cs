@@ -14,9 +14,8 @@ public static class StateChanges
         .. Counted("flows", before.Flows.Programmed.Count, after.Flows.Programmed.Count),
         .. Counted("tunnels", before.Tunnels.Count + before.NetworkTunnels.Count, after.Tunnels.Count + after.NetworkTunnels.Count),
         .. Counted("virtual networks", before.Networks.Count, after.Networks.Count),
-        .. Counted("policies' rules", before.Policies.Rules.Count, after.Policies.Rules.Count),
-        .. Counted("pods that policies select", before.Policies.Pods.Count, after.Policies.Pods.Count),
-        .. Counted("closed pods", before.Policies.Pods.Values.Count(p => p.IsClosed), after.Policies.Pods.Values.Count(p => p.IsClosed)),
+        .. InstalledFeatures.Of<IDiffSource>().SelectMany(feature => feature.Counts(before).Zip(feature.Counts(after)))
+            .SelectMany(count => Counted(count.First.What, count.First.Count, count.Second.Count)),
         .. Changed("pod CIDRs", Text(before.PodCidrs), Text(after.PodCidrs)),
         .. Changed("drained", before.IsDrained, after.IsDrained),
         .. Changed("in the cluster", before.Removal is null, after.Removal is null),

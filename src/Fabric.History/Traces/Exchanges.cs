@@ -3,7 +3,6 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -26,23 +25,19 @@ public sealed class Exchanges(IPacketTracer tracer)
     public async ValueTask<Exchange> SendAsync(
         ImmutableArray<PastNode> nodes, PacketQuestion question, CancellationToken cancellationToken)
     {
-        var floating = FloatingTarget.Find(nodes, question);
-        if (AskedService.Find(nodes, question, floating) is not { } service)
-        {
-            return floating is null ? await SendToAsync(nodes, question, cancellationToken)
-                : new Exchange(floating.WhyNoFurther(question), null, null, false, false) { Floating = floating };
-        }
-        if (service.Fault is { } fault)
-            return new Exchange(fault, null, null, false, false) { Service = service, Floating = floating };
+        var destination = ITraceStep.All.Aggregate(Destination.Plain, (found, step) => step.Resolve(found, nodes, question));
+        if (destination.Fault is { } fault)
+            return new Exchange(fault, null, null, false, false) { Destination = destination };
+        if (destination.Endpoints is null)
+            return await SendToAsync(nodes, question, cancellationToken);
         var asked = ImmutableArray.CreateBuilder<Exchange>();
-        foreach (var endpoint in service.Endpoints.Take(MostEndpoints))
+        foreach (var endpoint in destination.Endpoints.Take(MostEndpoints))
         {
-            asked.Add(await SendToAsync(nodes, service.To(endpoint, question), cancellationToken));
+            asked.Add(await SendToAsync(nodes, endpoint, cancellationToken));
             if (!asked[^1].IsAnswered)
                 break;
         }
-        var exchange = asked[^1].IsAnswered ? asked[0] : asked[^1];
-        return exchange with { Service = service, Endpoints = asked.ToImmutable(), Floating = floating };
+        return (asked[^1].IsAnswered ? asked[0] : asked[^1]) with { Destination = destination, Endpoints = asked.ToImmutable() };
     }
 
     private async ValueTask<Exchange> SendToAsync(
@@ -50,7 +45,7 @@ public sealed class Exchanges(IPacketTracer tracer)
     {
         if (Places.Find(nodes, question, out var missing) is not var (from, source, target, attachment))
             return new Exchange(missing, null, null, false, false);
-        var ends = new JudgedEnds(Headers.ConnectionOf(question, source, target), from.Attachment, attachment);
+        var ends = new TracedEnds(Headers.ConnectionOf(question, source, target), from.Attachment, attachment);
         var marks = new Dictionary<NodeName, uint>();
         var packet = Headers.Of(question, from, source, target);
         if (from.Vtep is { } vtep)
@@ -70,7 +65,7 @@ public sealed class Exchanges(IPacketTracer tracer)
     }
 
     private async ValueTask<Journey> AnswerAsync(
-        ImmutableArray<PastNode> nodes, Journey journey, Dictionary<NodeName, uint> marks, JudgedEnds ends, CancellationToken cancellationToken)
+        ImmutableArray<PastNode> nodes, Journey journey, Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
     {
         var last = journey.Hops[^1];
         var output = ((TraceVerdict.Sent)last.Trace.Verdict).Outputs[0];
@@ -83,12 +78,12 @@ public sealed class Exchanges(IPacketTracer tracer)
         }
         if (journey.End is JourneyEnd.LeftFor left)
             packet = Arrival(packet, left.Path, VniOf(output.Packet, last.Node), left.Vtep, last.Node, sender: null);
-        packet = InstalledFeatures.Of<ITraceStep>().Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
+        packet = ITraceStep.All.Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
         return await WalkAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
 
     private async ValueTask<Journey> WalkAsync(ImmutableArray<PastNode> nodes, PastNode at, string from, Packet packet, CtStates state,
-        Dictionary<NodeName, uint> marks, JudgedEnds ends, CancellationToken cancellationToken)
+        Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
     {
         var hops = ImmutableArray.CreateBuilder<Hop>();
         while (true)
@@ -102,7 +97,7 @@ public sealed class Exchanges(IPacketTracer tracer)
             }
             marks[at.Name] = MarkAfter(trace, marks.GetValueOrDefault(at.Name));
             var explained = trace.Verdict is TraceVerdict.Sent { Outputs: [var first, ..] } ? first.Packet : packet;
-            var end = InstalledFeatures.Of<ITraceStep>().Aggregate(EndOf(at, trace), (plain, step) => step.Explain(plain, explained, ends));
+            var end = ITraceStep.All.Aggregate(EndOf(at, trace), (plain, step) => step.Explain(plain, explained, ends));
             hops.Add(new Hop(at, from, trace, WordsOf(end)));
             if (end is JourneyEnd.Delivered through && hops.Count < MostHops
                 && ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet is var got
@@ -124,7 +119,7 @@ public sealed class Exchanges(IPacketTracer tracer)
     }
 
     private static Packet Arrival(Packet packet, PeerPath path, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) =>
-        InstalledFeatures.Of<ITraceStep>().Aggregate(
+        ITraceStep.All.Aggregate(
             path.IsTunneled ? Headers.FromTunnel(packet, node.Bridge!.TunnelOfPort.Value, vni, vtep, OwnVtep(node, vtep))
                 : packet.With(OxmField.InPort, node.Bridge!.GatewayOfPort.Value),
             (plain, step) => step.Arrive(plain, path, node, sender));
@@ -200,19 +195,15 @@ public sealed class Exchanges(IPacketTracer tracer)
 public sealed record Exchange(string? Missing, Journey? Packet, Journey? Answer, bool HasArrived, bool IsAnswered)
 {
     /// <summary>Null if there is no such packet.</summary>
-    public JudgedEnds? Ends { get; init; }
+    public TracedEnds? Ends { get; init; }
 
-    /// <summary>The Service that was asked; null if the packet was to something else, or if the host translates it.</summary>
-    public AskedService? Service { get; init; }
+    public Destination Destination { get; init; } = Destination.Plain;
 
-    /// <summary>The node that answers for the target; null unless somebody outside asks an address of the cluster.</summary>
-    public FloatingTarget? Floating { get; init; }
-
-    /// <summary>With a Service, the exchanges with its endpoints, up to the first one that does not answer.</summary>
+    /// <summary>The exchanges with the destination's endpoints, up to the first one that does not answer.</summary>
     public ImmutableArray<Exchange> Endpoints { get; init; } = [];
 
     /// <summary>False if source or target is on none of the nodes.</summary>
-    public bool HasEnds => Missing is null || Service is not null || Floating is not null;
+    public bool HasEnds => Missing is null || !Destination.Findings.IsEmpty;
 
     /// <summary>The outcome in one sentence.</summary>
     public override string ToString() => this switch

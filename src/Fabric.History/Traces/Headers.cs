@@ -2,7 +2,6 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -15,7 +14,7 @@ public static class Headers
     // RFC 9293, 3.1.
     private const ushort Syn = 0x02, Ack = 0x10;
 
-    public static PolicyConnection ConnectionOf(PacketQuestion question, IpAddress source, IpAddress target) => new(
+    public static ConnectionTuple ConnectionOf(PacketQuestion question, IpAddress source, IpAddress target) => new(
         source, target, question.Protocol == PacketProtocol.Icmp && source.IsV6 ? Icmpv6 : (byte)question.Protocol, question.Port ?? 0);
 
     /// <summary>A packet as it enters the bridge.</summary>

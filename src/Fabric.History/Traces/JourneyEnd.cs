@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -45,17 +44,14 @@ public abstract record JourneyEnd
     /// <summary>A node's flows drop it.</summary>
     public sealed record Dropped(PastNode Node, TraceVerdict.Dropped Verdict) : JourneyEnd
     {
-        /// <summary>What the policies say that ask for the drop; null if none do.</summary>
-        public PolicyRuling? Ruling { get; init; }
-
         /// <summary>Why a feature's flow drops it; null if no feature explains it.</summary>
-        public string? Reason { get; init; }
+        public DropExplanation? Explanation { get; init; }
 
         /// <summary>Why the connection tracker takes no new connection; null if that is not the reason.</summary>
         public string? TrackerFault { get; init; }
 
         public override string ToString() => $"dropped on {Node.Name}"
-            + ((TrackerFault ?? Ruling?.Reason ?? Reason) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
+            + ((TrackerFault ?? Explanation?.Reason) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
     }
 
     /// <summary>It passed a node's flows, and the node's host drops it.</summary>
@@ -78,3 +74,7 @@ public sealed record Journey(ImmutableArray<Hop> Hops, JourneyEnd End);
 /// <param name="In">Where it came from, in words.</param>
 /// <param name="Out">Where it went, in words; null if it went nowhere.</param>
 public sealed record Hop(PastNode Node, string In, PacketTrace Trace, string? Out);
+
+/// <summary>Why a feature's flow drops a packet. A feature derives from it to keep more.</summary>
+/// <param name="Remedy">What to change; null if the feature can't say.</param>
+public record DropExplanation(string Reason, string? Remedy = null);

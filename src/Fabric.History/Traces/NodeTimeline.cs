@@ -1,32 +1,27 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.History;
 
-/// <summary>A node's state, flows and Services, moved on event by event.</summary>
-/// <remarks>The node's two journals have one clock, so that their events are read as one history.</remarks>
+/// <summary>A node's state and flows, moved on event by event.</summary>
+/// <remarks>The node's journal and those of its features have one clock, so that their events are read as one history.</remarks>
 internal sealed class NodeTimeline : IAsyncDisposable
 {
     private readonly FlowTexts _texts;
-    private readonly IAsyncEnumerator<RecordedEvent> _own;
-    private readonly NodeHistory? _services;
-    private readonly IAsyncEnumerator<RecordedEvent>? _ofServices;
-    private readonly DateTimeOffset? _end;
-    private (RecordedEvent? Own, RecordedEvent? OfServices) _next;
 
-    private NodeTimeline(NodeHistory history, FlowTexts texts, PastNode node, IAsyncEnumerator<RecordedEvent> own, NodeHistory? services,
-        IAsyncEnumerator<RecordedEvent>? ofServices, DateTimeOffset? end) =>
-        (History, _texts, Node, _own, _services, _ofServices, _end) = (history, texts, node, own, services, ofServices, end);
+    /// <summary>The node's own journal is the first.</summary>
+    private readonly List<Cursor> _cursors = [];
+
+    private NodeTimeline(NodeHistory history) => (History, _texts) = (history, new FlowTexts(history));
 
     public NodeHistory History { get; }
 
-    public PastNode Node { get; private set; }
+    public PastNode Node { get; private set; } = null!;
 
     /// <summary>The event that <see cref="ApplyAsync"/> applies next; null at the end.</summary>
-    public RecordedEvent? Next => IsOfServices ? _next.OfServices : _next.Own;
+    public RecordedEvent? Next => Earliest?.Next;
 
     /// <summary>The flows that the last event added or removed.</summary>
     public ImmutableArray<Flow> Touched { get; private set; } = [];
@@ -34,57 +29,81 @@ internal sealed class NodeTimeline : IAsyncDisposable
     /// <summary>The attachment that the last event was about, if it was a port's.</summary>
     public AttachmentId? LastAttachment { get; private set; }
 
-    /// <summary>The time after the beginning of which it is not known what was served for Services; null if there is none.</summary>
-    /// <remarks>Until its end, the first known Services stand for those.</remarks>
-    public HistoryGap? WithoutServices { get; private init; }
-
-    private bool IsOfServices => _next.OfServices is { } e && (_next.Own is not { } own || e.Envelope.Hlc < own.Envelope.Hlc);
+    private Cursor? Earliest
+    {
+        get
+        {
+            Cursor? earliest = null;
+            foreach (var cursor in _cursors)
+            {
+                if (cursor.Next is { } e && (earliest is null || e.Envelope.Hlc < earliest.Next!.Envelope.Hlc))
+                    earliest = cursor;
+            }
+            return earliest;
+        }
+    }
 
     /// <param name="through">The last moment that counts; null: the newest.</param>
     public static async Task<NodeTimeline> StartAsync(NodeHistory history, Moment from, Moment? through, CancellationToken cancellationToken)
     {
-        var texts = new FlowTexts(history);
-        var past = await history.StateAsync(from, cancellationToken);
-        var services = await ServiceHistory.OpenAsync(history.Path, cancellationToken);
+        var timeline = new NodeTimeline(history);
         try
         {
-            var known = services is null ? null : await ServiceHistory.AtAsync(services, from.Time, cancellationToken);
-            var first = known ?? (services is null ? null : await ServiceHistory.FirstAsync(services, cancellationToken));
-            var node = await PastNode.OfAsync(past, first?.State ?? ServiceState.Empty, texts, cancellationToken) with
-            {
-                Places = await PastNode.PlacesAsync(history, from, cancellationToken),
-            };
-            var timeline = new NodeTimeline(history, texts, node,
-                Events(history, from.Ordering, through?.Ordering ?? history.Horizon.LastOrdering), services,
-                services is null ? null : Events(services, first!.Ordering, services.Horizon.LastOrdering), through?.Time)
-            {
-                WithoutServices = services is not null && known is null ? new HistoryGap(from.Time, await services.FirstStateTimeAsync(cancellationToken),
-                    $"the journal of Services of {node.Name} has dropped its events of that time") : null,
-            };
-            timeline._next = (await NextOfAsync(timeline._own), await timeline.NextOfServicesAsync());
+            var past = await FeatureStates.LoadAsync(history, await history.StateAsync(from, cancellationToken), cancellationToken);
+            timeline.Node = await PastNode.OfAsync(past, timeline._texts, cancellationToken);
+            timeline._cursors.Add(new Cursor(history));
+            await timeline._cursors[0].StartAsync(from.Ordering, through?.Ordering ?? history.Horizon.LastOrdering, cancellationToken);
+            foreach (var journal in FeatureJournal.All)
+                await timeline.AddAsync(journal, from.Time, through?.Time, cancellationToken);
             return timeline;
         }
         catch
         {
-            await (services?.DisposeAsync() ?? default);
+            await timeline.DisposeAsync();
             throw;
         }
-
-        IAsyncEnumerator<RecordedEvent> Events(NodeHistory of, long after, long last) =>
-            of.EventsAsync(after + 1, last, cancellationToken).GetAsyncEnumerator(cancellationToken);
     }
+
+    /// <summary>The times at the beginning that these features' journals have dropped. Their first known state stands for those.</summary>
+    public IEnumerable<HistoryGap> GapsOf(IReadOnlySet<FeatureJournal?> journals) =>
+        _cursors.Where(cursor => journals.Contains(cursor.Journal)).Select(cursor => cursor.Gap).OfType<HistoryGap>();
 
     public async Task ApplyAsync(CancellationToken cancellationToken)
     {
-        var e = Next!;
+        var cursor = Earliest!;
+        var e = cursor.Next!;
         (Touched, LastAttachment) = ([], null);
-        if (IsOfServices)
-        {
-            var services = Node.State.Services.Apply(e.Envelope.SequenceNr, (ServicesChanged)e.Event);
-            Node = Node.With(Node.State.With(services), Node.Flows);
-            _next.OfServices = await NextOfServicesAsync();
+        if (cursor.Journal is { } journal)
+            Node = Node.With(Node.State.With(cursor.State = journal.Apply(cursor.State!, e.Envelope.SequenceNr, e.Event)), Node.Flows);
+        else
+            await ApplyOwnAsync(e, cancellationToken);
+        await cursor.MoveAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var cursor in _cursors)
+            await cursor.DisposeAsync();
+    }
+
+    private async Task AddAsync(FeatureJournal journal, DateTimeOffset from, DateTimeOffset? through, CancellationToken cancellationToken)
+    {
+        if (await journal.OpenBesideAsync(History.Path, cancellationToken) is not { } own)
             return;
+        var cursor = new Cursor(own) { Journal = journal, End = through };
+        _cursors.Add(cursor);
+        if (await journal.AtAsync(own, from, cancellationToken) is not { } first)
+        {
+            first = await journal.FirstAsync(own, cancellationToken);
+            cursor.Gap = new HistoryGap(from, await own.FirstStateTimeAsync(cancellationToken),
+                $"the journal of {journal.Title} of {Node.Name} has dropped its events of that time");
         }
+        Node = Node.With(Node.State.With(cursor.State = first.State), Node.Flows);
+        await cursor.StartAsync(first.Ordering, own.Horizon.LastOrdering, cancellationToken);
+    }
+
+    private async Task ApplyOwnAsync(RecordedEvent e, CancellationToken cancellationToken)
+    {
         var state = Node.State.Apply(e.Envelope, e.Event);
         var flows = Node.Flows;
         LastAttachment = e.Event is PortEvent ? AttachmentId.Parse(e.Envelope.Stream.Key) : null;
@@ -102,22 +121,38 @@ internal sealed class NodeTimeline : IAsyncDisposable
                 break;
         }
         Node = Node.With(state, flows);
-        if (Node.Places is { } places && FloatingTarget.ChangeIn(e.Event) is { } change)
-            Node = Node with { Places = FollowedStreams.AddressPlaces.Entity.Evolve(places, change) };
-        _next.Own = await NextOfAsync(_own);
     }
 
-    public async ValueTask DisposeAsync()
+    /// <summary>A place in one journal.</summary>
+    private sealed class Cursor(NodeHistory history) : IAsyncDisposable
     {
-        await _own.DisposeAsync();
-        await (_ofServices?.DisposeAsync() ?? default);
-        await (_services?.DisposeAsync() ?? default);
+        private IAsyncEnumerator<RecordedEvent>? _events;
+
+        /// <summary>Null for the node's own journal, which the caller has opened and closes.</summary>
+        public FeatureJournal? Journal { get; init; }
+
+        /// <summary>A feature's journal has orderings of its own, so its end is a time.</summary>
+        public DateTimeOffset? End { get; init; }
+
+        public IStateSlice? State { get; set; }
+
+        public HistoryGap? Gap { get; set; }
+
+        public RecordedEvent? Next { get; private set; }
+
+        public ValueTask StartAsync(long after, long last, CancellationToken cancellationToken)
+        {
+            _events = history.EventsAsync(after + 1, last, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            return MoveAsync();
+        }
+
+        public async ValueTask MoveAsync() => Next = await _events!.MoveNextAsync() && !(_events.Current.Envelope.Hlc.Time > End) ? _events.Current : null;
+
+        public async ValueTask DisposeAsync()
+        {
+            await (_events?.DisposeAsync() ?? default);
+            if (Journal is not null)
+                await history.DisposeAsync();
+        }
     }
-
-    /// <summary>The journal of Services has orderings of its own, so its end is a time.</summary>
-    private async ValueTask<RecordedEvent?> NextOfServicesAsync() =>
-        await NextOfAsync(_ofServices) is { } e && !(e.Envelope.Hlc.Time > _end) ? e : null;
-
-    private static async ValueTask<RecordedEvent?> NextOfAsync(IAsyncEnumerator<RecordedEvent>? events) =>
-        events is not null && await events.MoveNextAsync() ? events.Current : null;
 }

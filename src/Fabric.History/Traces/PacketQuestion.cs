@@ -1,4 +1,5 @@
 using System.Globalization;
+using Fabric.Messages;
 
 namespace Fabric.History;
 
@@ -11,6 +12,10 @@ public sealed record PacketQuestion(PacketEnd Source, PacketEnd Target, PacketPr
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Source} → {Target}, {(Port is { } port ? $"{Protocol.ToString().ToLowerInvariant()} port {port}" : "ping")}, ")
         + (IsEstablished ? "in an established connection" : "the first packet of a connection");
+
+    /// <summary>The first packet of a connection between two addresses.</summary>
+    public static PacketQuestion Between(IpAddress source, IpAddress target, PacketProtocol protocol, ushort? port) =>
+        new(new PacketEnd(null, source), new PacketEnd(null, target), protocol, port, IsEstablished: false);
 }
 
 /// <summary>Protocols that can be asked about; the values are those of the IPv4 header (IANA, protocol numbers).</summary>

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Services;
 
 namespace Fabric.History;
 
@@ -17,11 +15,8 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     /// <summary>The flows on the bridge: those that Fabric programmed, with the drift that was found.</summary>
     public FlowTables Tables => _tables.Value;
 
-    /// <summary>The groups that choose Services' endpoints, each before those that lead to it.</summary>
+    /// <summary>The features' groups, each before those that lead to it.</summary>
     public ImmutableArray<GroupDescription> Groups => _groups.Value;
-
-    /// <summary>Which node answers for which address of the cluster, as this one knew it; null if it did not.</summary>
-    public AddressPlaces.State? Places { get; init; }
 
     /// <summary>How full the node's connection tracker is; null if that is not known, as of the past.</summary>
     public TrackerLoad? Tracker { get; init; }
@@ -31,27 +26,23 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     /// <summary>Reads a node's state and flows.</summary>
     /// <exception cref="HistoryException">The journal does not reach back that far, or no agent has started in it.</exception>
     public static async Task<PastNode> ReadAsync(NodeHistory history, Moment moment, FlowTexts texts, CancellationToken cancellationToken) =>
-        await OfAsync(await history.StateAsync(moment, cancellationToken), await ServiceHistory.OfAsync(history, moment, cancellationToken), texts,
-            cancellationToken) with
-        { Places = await PlacesAsync(history, moment, cancellationToken) };
+        await OfAsync(await FeatureStates.CompleteAsync(history, await history.StateAsync(moment, cancellationToken), cancellationToken), texts,
+            cancellationToken);
 
     /// <summary>Reads the flows of a state that is at hand.</summary>
-    /// <param name="services">What the node served then.</param>
+    /// <param name="past">With the features' parts (<see cref="FeatureStates"/>).</param>
     /// <exception cref="HistoryException">No agent had started by then.</exception>
-    public static async Task<PastNode> OfAsync(PastState past, ServiceState services, FlowTexts texts, CancellationToken cancellationToken)
+    public static async Task<PastNode> OfAsync(PastState past, FlowTexts texts, CancellationToken cancellationToken)
     {
         var name = past.State.Agent?.Node
             ?? throw new HistoryException($"no agent had started at #{past.State.Ordering} of {texts.Path}");
         var flows = RecordedFlows.Empty;
         foreach (var (id, flow) in await texts.ReadAsync(past.State.Flows.Programmed, cancellationToken))
             flows = flows.Add(id, flow);
-        return new PastNode(name, past.State.With(services), flows);
+        return new PastNode(name, past.State, flows);
     }
 
-    public PastNode With(NodeState state, RecordedFlows flows) => new(Name, state, flows) { Tracker = Tracker, Places = Places };
-
-    internal static async Task<AddressPlaces.State?> PlacesAsync(NodeHistory history, Moment moment, CancellationToken cancellationToken) =>
-        (await PastStreams.ReadAsync(history.Journal, FollowedStreams.AddressPlaces, moment.Ordering, cancellationToken))?.State;
+    public PastNode With(NodeState state, RecordedFlows flows) => new(Name, state, flows) { Tracker = Tracker };
 
     /// <summary>The attached interface behind a port number, or null.</summary>
     public (AttachmentId Id, PortState Port)? AttachmentAt(uint ofPort)
@@ -64,10 +55,11 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
         return null;
     }
 
-    /// <remarks>Flows and Services are of two journals, which may be a moment apart; and no switch takes a flow without its group.</remarks>
+    /// <remarks>Flows and groups may be of two journals, which may be a moment apart; and no switch takes a flow without its group.</remarks>
     private static ImmutableArray<GroupDescription> GroupsOf(NodeState state, FlowTables tables)
     {
-        ImmutableArray<GroupDescription> known = [.. state.Services.Frontends.SelectMany(frontend => FrontendGroups.For(frontend, state.Services.Scope))];
+        ImmutableArray<GroupDescription> known =
+            [.. InstalledFeatures.Of<IGroupOwner>().SelectMany(feature => feature.GroupsOf(state)).Select(owned => owned.Group)];
         var named = tables.All.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(group => group.Id);
         return [.. known, .. named.Except(known.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
     }

@@ -9,7 +9,7 @@ namespace Fabric.History;
 /// An address that no pod has belongs to something behind a node's host: the node itself, another machine, or a Service that the host translates. If
 /// it is in the block of a peer whose journal is not at hand, its packets arrive from that peer's tunnel.
 /// </remarks>
-internal static class Places
+public static class Places
 {
     private sealed record End(PastNode? Node, AttachmentId? Id, PortState? Port, IpAddress Address);
 
@@ -92,6 +92,14 @@ internal static class Places
     private static string NotThere(PacketEnd end, ImmutableArray<PastNode> nodes) => $"{end} is not attached to {Names(nodes)}";
 
     private static string Names(ImmutableArray<PastNode> nodes) => string.Join(", ", nodes.Select(n => n.Name));
+
+    /// <summary>Whether an address belongs to no pod and no node.</summary>
+    public static bool IsOutside(ImmutableArray<PastNode> nodes, IpAddress address) => !nodes.Any(node => IsOfCluster(node, address));
+
+    private static bool IsOfCluster(PastNode node, IpAddress address) =>
+        node.State.Bridge.Configured is { } bridge && (OwnAddresses.Of(bridge).Contains(address) || bridge.ClusterCidrs.Any(c => c.Contains(address)))
+        || node.State.Tunnels.Values.Any(t => t.Vteps.Contains(address))
+        || node.State.Ports.Values.Any(p => p.Addresses.Any(a => a.Address == address));
 }
 
 /// <summary>Where a packet comes onto a bridge, or leaves it.</summary>

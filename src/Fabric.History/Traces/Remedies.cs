@@ -15,11 +15,9 @@ internal static class Remedies
                 + "or run the agent with --drift repair"
             : "the deleted flows are restored with --drift repair, or with a restart of the agent",
         { Event.Event: FlowEvent.FlowsReprogrammed } => "nothing is left to undo: the flows are back; find out why Open vSwitch was restarted",
-        { After.Fault: JourneyEnd.Dropped { Ruling.Remedy: { } remedy } } => remedy,
-        { After: { Service.Frontend: { } service, Missing: not null } } => "make one of its pods ready, or see what its EndpointSlices say: "
-            + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml",
+        { After.Fault: JourneyEnd.Dropped { Explanation.Remedy: { } remedy } } => remedy,
         { After.Fault: JourneyEnd.Refused refused } => refused.Remedy,
-        { After.Floating: not null } => "fabric addresses shows which nodes may announce it, and why others can't",
+        _ when ITraceStep.All.Select(step => step.RemedyFor(flip.After)).OfType<string>().LastOrDefault() is { } remedy => remedy,
         { After.Missing: { } missing } => $"attach it: {missing}",
         _ => cause.Links.Select(link => OfEntity(link.Entity)).FirstOrDefault(remedy => remedy is not null),
     };

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Fabric.Entities;
+using Fabric.Messages;
 
 namespace Fabric.History;
 
@@ -8,5 +9,6 @@ public static class TableNames
 {
     public static string Of(byte table) => Enum.IsDefined((PipelineTable)table)
         ? ((PipelineTable)table).ToString()
-        : table.ToString(CultureInfo.InvariantCulture);
+        : InstalledFeatures.Of<IFlowOwner>().Select(feature => feature.NameOfTable((PipelineTable)table)).OfType<string>().FirstOrDefault()
+            ?? table.ToString(CultureInfo.InvariantCulture);
 }

@@ -3,7 +3,6 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.History;
 
@@ -13,43 +12,32 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
     private readonly Dictionary<(NodeName Node, ulong Cookie), string> _owners = [];
 
     public async Task<TraceAnswer> OfAsync(
-        PacketQuestion question, Exchange exchange, ImmutableArray<TracedNode> nodes, string judge, CancellationToken cancellationToken) => new(
-        question.ToString(), judge, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
-        await JourneyAsync(exchange.Packet, exchange.Ends, cancellationToken), await JourneyAsync(exchange.Answer, exchange.Ends, cancellationToken),
-        await CauseAsync(exchange, cancellationToken))
+        PacketQuestion question, Exchange exchange, ImmutableArray<TracedNode> nodes, string judge, CancellationToken cancellationToken)
     {
-        Service = exchange.Service?.ToString(),
-        Address = exchange.Floating?.ToString(),
-        Warnings = [.. (exchange.Packet?.Hops ?? []).Select(hop => hop.Node).DistinctBy(n => n.Name)
-            .Where(n => n.Tracker is { IsFull: false, Fault: not null }).Select(n => $"{n.Name}: {n.Tracker!.Fault}")],
-        Policy = exchange.Fault is JourneyEnd.Dropped { Ruling: { } ruling } end ? TracedPolicy.Of(end.Node.Name, ruling) : null,
-    };
+        var answer = new TraceAnswer(question.ToString(), judge, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
+            await JourneyAsync(exchange.Packet, exchange.Ends, cancellationToken), await JourneyAsync(exchange.Answer, exchange.Ends, cancellationToken),
+            await CauseAsync(exchange, cancellationToken))
+        {
+            Warnings = [.. (exchange.Packet?.Hops ?? []).Select(hop => hop.Node).DistinctBy(n => n.Name)
+                .Where(n => n.Tracker is { IsFull: false, Fault: not null }).Select(n => $"{n.Name}: {n.Tracker!.Fault}")],
+        };
+        return ITraceStep.All.Aggregate(answer, (known, step) => step.AddTo(known, exchange));
+    }
 
     /// <summary>What led to the flow that ended the packet or its answer; null if no recorded flow did.</summary>
     public async Task<CauseChain?> CauseAsync(Exchange exchange, CancellationToken cancellationToken)
     {
-        if (exchange is { Packet: null, Floating: { Place.Node: null } nowhere })
-            return await NowhereAsync(nowhere, cancellationToken);
+        foreach (var step in ITraceStep.All)
+        {
+            if (await step.FindCauseAsync(exchange, histories, cancellationToken) is { } cause)
+                return cause;
+        }
         if (exchange.Fault is not JourneyEnd.Dropped { Verdict.Flow: { } flow, TrackerFault: null } end)
             return null;
         var history = histories[end.Node.Name];
-        if (end.Ruling is { } ruling)
-            return await new PolicyCauses(history).OfAsync(ruling, end.Node.State, cancellationToken);
         return end.Node.State.Drift is { } drift && drift.Found.Found.Any(f => Flow.TryParse(f, out var found, out _) && found.Key == flow.Key)
             ? await FindingAsync(history, end.Node, cancellationToken)
             : (await new Causes(history).OfFlowAsync(flow.ToString(), flow.Cookie, end.Node.State, cancellationToken)).Chain;
-    }
-
-    /// <summary>Every node's journal has the cluster's events, so any one may tell.</summary>
-    private async Task<CauseChain?> NowhereAsync(FloatingTarget target, CancellationToken cancellationToken)
-    {
-        foreach (var history in histories.Values)
-        {
-            var found = await new FloatingCauses(history).ExplainAsync(target.Address, await history.MomentAsync(null, cancellationToken), cancellationToken);
-            if (!found.IsEmpty)
-                return found[0].Chain;
-        }
-        return null;
     }
 
     /// <summary>The journal does not know how a foreign flow came there, only when it was found.</summary>
@@ -63,7 +51,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
         return null;
     }
 
-    private async Task<TracedJourney?> JourneyAsync(Journey? journey, JudgedEnds? ends, CancellationToken cancellationToken)
+    private async Task<TracedJourney?> JourneyAsync(Journey? journey, TracedEnds? ends, CancellationToken cancellationToken)
     {
         if (journey is null)
             return null;
@@ -78,21 +66,12 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
         return new TracedJourney(hops.ToImmutable(), journey.End.ToString()!);
     }
 
-    private async Task<TracedStep> StepAsync(PastNode node, TraceStep step, JudgedEnds? ends, CancellationToken cancellationToken) => new(
+    private async Task<TracedStep> StepAsync(PastNode node, TraceStep step, TracedEnds? ends, CancellationToken cancellationToken) => new(
         step.Table, TableNames.Of(step.Table), step.Flow?.ToString(),
-        step.Flow is { } flow ? RuleOf(node, flow, ends) ?? await OwnerAsync(node, flow.Cookie, cancellationToken) : null,
+        step.Flow is not { } flow ? null
+            : ITraceStep.All.Select(feature => feature.Describe(flow, node, ends)).OfType<string>().FirstOrDefault()
+                ?? await OwnerAsync(node, flow.Cookie, cancellationToken),
         [.. step.Changes.Select(c => c.ToString()), .. step.Notes]);
-
-    /// <summary>The policy's rule that decided by this flow; null if none did.</summary>
-    private static string? RuleOf(PastNode node, Flow flow, JudgedEnds? ends)
-    {
-        if (!Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != FlowKind.Policy)
-            return null;
-        if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
-            return rule.ToString();
-        // A rule for everyone on every port is one flow, which does not say its number.
-        return JudgedEnds.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
-    }
 
     private async Task<string> OwnerAsync(PastNode node, ulong cookie, CancellationToken cancellationToken)
     {
@@ -114,11 +93,8 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 /// <param name="Answer">Null if the packet did not arrive.</param>
 /// <param name="Cause">What led to the flow that ended the packet or its answer, newest first; null if no recorded flow did.</param>
 public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
-    string Verdict, TracedJourney? Packet, TracedJourney? Answer, CauseChain? Cause)
+    string Verdict, TracedJourney? Packet, TracedJourney? Answer, CauseChain? Cause) : ExtensibleAnswer
 {
-    /// <summary>The policy that dropped the packet or its answer; null if none did.</summary>
-    public TracedPolicy? Policy { get; init; }
-
     /// <summary>The Service that was asked, in words; the packet is the one to its endpoint. Null if the flows chose none.</summary>
     public string? Service { get; init; }
 
@@ -127,18 +103,6 @@ public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<T
 
     /// <summary>What will keep such packets away soon.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
-}
-
-/// <summary>Why policies dropped a packet.</summary>
-/// <param name="Pod">Whose policies: NAMESPACE/NAME.</param>
-/// <param name="Rule">The rule that denies it; null if it is dropped because no rule allows it.</param>
-/// <param name="Closest">The rules that nearly allow it, each with what is different.</param>
-/// <param name="Remedy">What to change.</param>
-public sealed record TracedPolicy(
-    NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)
-{
-    public static TracedPolicy Of(NodeName node, PolicyRuling ruling) => new(
-        node, ruling.Pod.Key, ruling.Direction, ruling.Reason, ruling.Rule, [.. ruling.Closest.Select(c => c.ToString())], ruling.Remedy);
 }
 
 /// <summary>A node whose flows were used, and their moment.</summary>

@@ -55,7 +55,7 @@ public static class Verdicts
         // Whether the last verdict in the story is that an end does not exist.
         var isAbsent = IsAbsent(first, nodes);
         var (lastSince, beginsAt, beginsWithFlip) = (began, (DateTimeOffset?)null, false);
-        var askedService = first.Service is not null;
+        HashSet<FeatureJournal?> used = [first.Destination.Journal];
         while (Earliest(timelines) is { } timeline)
         {
             var (e, before) = (timeline.Next!, timeline.Node);
@@ -89,10 +89,9 @@ public static class Verdicts
             if (now.ToString() != last.ToString())
                 lastSince = e.Envelope.Hlc.Time;
             (last, nodes) = (now, after);
-            askedService |= now.Service is not null;
+            used.Add(now.Destination.Journal);
         }
-        if (askedService)
-            gaps.InsertRange(0, timelines.Select(t => t.WithoutServices).OfType<HistoryGap>());
+        gaps.InsertRange(0, timelines.SelectMany(t => t.GapsOf(used)));
         var story = new VerdictStory(question, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
         return flips.Count == 0 && beginsAt is not null && last.HasEnds
             ? story with { First = last, BeginsAt = lastSince } : story with { BeginsAt = beginsAt, BeginsWithFlip = beginsWithFlip };
@@ -114,20 +113,17 @@ public static class Verdicts
     private static bool Matters(IEvent e, PastNode before, NodeTimeline timeline, Exchange last, PacketQuestion question) => e switch
     {
         FlowEvent.FlowsChanged => timeline.Touched.Any(flow => Meets(last, timeline.Node.Name, flow)),
-        ServicesChanged change => AskedService.IsChangedBy(change, last.Service, question),
         FlowEvent or TunnelEvent or BridgeEvent.BridgeConfigured or NetworkEvent => true,
         PortEvent => AnEnd(before.State, timeline, last, question) || AnEnd(timeline.Node.State, timeline, last, question),
-        ClusterEventObserved => question.Target.Address is { } target
-            && before.Places?.Places.GetValueOrDefault(target) != timeline.Node.Places?.Places.GetValueOrDefault(target),
         NodeEvent.PodCidrsAdopted or NodeEvent.PodCidrsWithdrawn => true,
-        _ => false,
+        _ => ITraceStep.All.Any(step => step.IsChangedBy(e, before, timeline.Node, last, question)),
     };
 
-    /// <summary>Whether the port that the last event was about is one of the question's ends, or an endpoint of the Service that was asked.</summary>
+    /// <summary>Whether the port that the last event was about is one of the question's ends, or an endpoint of its destination.</summary>
     private static bool AnEnd(NodeState state, NodeTimeline timeline, Exchange last, PacketQuestion question) =>
         timeline.LastAttachment is { } attachment && state.Ports.TryGetValue(attachment, out var port)
         && (question.Source.Is(port) || question.Target.Is(port)
-            || last.Service?.Endpoints.Any(e => port.Addresses.Any(a => a.Address == e.Address)) == true);
+            || last.Destination.Endpoints?.Any(endpoint => endpoint.Target.Is(port)) == true);
 
     /// <summary>Whether the packet or its answer looked into the flow's table, and matches the flow.</summary>
     private static bool Meets(Exchange exchange, NodeName node, Flow flow) =>

@@ -14,8 +14,8 @@ public static class WhyReport
         var flips = ImmutableArray.CreateBuilder<WhyFlip>();
         foreach (var flip in story.Flips)
         {
-            var cause = flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change)
-                : await new Causes(flip.History).OfEventAsync(flip.Event, cancellationToken);
+            var cause = ITraceStep.All.Select(step => step.CauseOf(flip)).OfType<CauseChain>().FirstOrDefault()
+                ?? await new Causes(flip.History).OfEventAsync(flip.Event, cancellationToken);
             flips.Add(new WhyFlip(flip.Event.Envelope.Hlc.Time, flip.Node.Name, flip.Event.Ordering, flip.IsForBetter, flip.WasBrief,
                 ReferenceEquals(flip, story.Decisive), flip.After.ToString(), cause, Remedies.Of(flip, cause),
                 confirmed.TryGetValue(flip, out var agrees) ? agrees : null));

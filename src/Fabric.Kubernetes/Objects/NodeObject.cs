@@ -16,6 +16,9 @@ public sealed record NodeObject(ObjectMeta Metadata, NodeSpec? Spec = null, Node
         .. (Status?.Addresses ?? []).Where(a => a.Type is "InternalIP" or "ExternalIP")
             .Select(a => IpAddress.TryParse(a.Address, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>(),
     ];
+
+    /// <summary>The cluster autoscaler puts it on a node that it is about to delete.</summary>
+    public const string DeletionTaint = "ToBeDeletedByClusterAutoscaler";
 }
 
 /// <param name="PodCIDRs">At most one of each family, given by the cluster's allocator if it has one.</param>

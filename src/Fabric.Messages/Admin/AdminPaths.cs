@@ -14,10 +14,6 @@ public static class AdminPaths
     public const string Status = "/v1/status";
     public const string Members = "/v1/members";
     public const string Networks = "/v1/networks";
-    public const string Addresses = "/v1/addresses";
-
-    /// <summary>For other agents: takes <c>after</c>, the last event of the stream <c>address-places/CLUSTER</c> that the asker knows.</summary>
-    public const string AddressPlaces = "/v1/address-places";
 
     /// <summary>Takes <c>network</c>: a virtual network instead of the default one.</summary>
     public const string Mesh = "/v1/mesh";
@@ -26,27 +22,6 @@ public static class AdminPaths
     public const string Ports = "/v1/ports";
     public const string Ips = "/v1/ips";
     public const string Flows = "/v1/flows";
-
-    /// <summary>Takes <c>at</c>: a past moment, as <c>--at</c> of the command does.</summary>
-    public const string Policies = "/v1/policies";
-
-    /// <summary>Takes <c>at</c>, as <see cref="Policies"/> does.</summary>
-    public const string Services = "/v1/services";
-
-    /// <inheritdoc cref="Services"/>
-    public const string Bgp = "/v1/bgp";
-
-    /// <summary>
-    /// For other agents: takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c>; answers <see cref="PolicyPeersLine"/>s (NDJSON)
-    /// without end.
-    /// </summary>
-    public const string PolicyPeers = "/v1/policy-peers";
-
-    /// <summary>
-    /// Takes <c>of</c> once for each selector whose pods' connections are wanted (<c>pods app=db in namespace shop</c>; none: all pods), and
-    /// <c>most</c>.
-    /// </summary>
-    public const string Connections = "/v1/connections";
 
     public const string Actors = "/v1/actors";
 
@@ -78,10 +53,4 @@ public static class AdminPaths
 
     /// <summary>Takes <c>keep</c> and <c>maxSize</c>; the agent's options replace a missing one.</summary>
     public const string CompactJournal = "/v1/journal/compact";
-
-    /// <summary>
-    /// By POST, though it changes nothing: it takes policies as its body, as JSON, <c>delete</c> once for each policy that would be deleted, and
-    /// <c>namespace</c> for those that name none; and answers a <see cref="PolicyTestAnswer"/>.
-    /// </summary>
-    public const string TestPolicies = "/v1/policies/test";
 }

@@ -23,13 +23,10 @@ public sealed record PortEntry(
     InterfaceName? HostInterface,
     MacAddress? Mac,
     int Retries,
-    NetworkName? VirtualNetwork)
+    NetworkName? VirtualNetwork) : ExtensibleAnswer
 {
     /// <summary>Null on Fabric's own bridge.</summary>
     public UserBridgeEntry? UserBridge { get; init; }
-
-    /// <summary>The egress object by which the pod leaves the cluster; null: it leaves under its node's address.</summary>
-    public EgressWay? Egress { get; init; }
 
     /// <summary>
     /// Whether people may mean this interface by a name: NAMESPACE/NAME of its pod, its container's id or its first characters, CONTAINER/IFNAME, its

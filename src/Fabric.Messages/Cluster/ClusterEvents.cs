@@ -43,18 +43,5 @@ public static class ClusterEvents
         .Add("network-blocks-returned/1", ClusterEventJson.Default.BlocksReturned)
         .Add("network-blocks-rested/1", ClusterEventJson.Default.BlocksRested)
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
-        .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
-        .Add("address-pool-set/1", ClusterEventJson.Default.AddressPoolSet, level: 2)
-        .Add("address-pool-removed/1", ClusterEventJson.Default.AddressPoolRemoved, level: 2)
-        .Add("address-given/1", ClusterEventJson.Default.AddressGiven, level: 2)
-        .Add("address-returned/1", ClusterEventJson.Default.AddressReturned, level: 2)
-        .Add("addresses-rested/1", ClusterEventJson.Default.AddressesRested, level: 2)
-        .Add("address-nodes-changed/1", ClusterEventJson.Default.AddressNodesChanged, level: 2)
-        .Add("address-node-failed/1", ClusterEventJson.Default.AddressNodeFailed, level: 2)
-        .Add("address-node-returned/1", ClusterEventJson.Default.AddressNodeReturned, level: 2)
-        .Add("addresses-placed/1", ClusterEventJson.Default.AddressesPlaced, level: 2)
-        .Add("addresses-left/1", ClusterEventJson.Default.AddressesLeft, level: 2)
-        .Add("egress-set/1", ClusterEventJson.Default.EgressSet, level: 2)
-        .Add("egress-removed/1", ClusterEventJson.Default.EgressRemoved, level: 2)
-        .Add("egress-numbers-rested/1", ClusterEventJson.Default.EgressNumbersRested, level: 2);
+        .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased);
 }

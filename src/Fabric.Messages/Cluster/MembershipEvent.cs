@@ -16,8 +16,10 @@ public abstract record MembershipEvent : IEvent
     /// <summary>A node's lease was seen for the first time under this uid, or after its removal.</summary>
     /// <param name="EventLevel">The newest cluster events that it can read (<see cref="EventCatalog.Level"/>).</param>
     /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
-    public sealed record MemberJoining(NodeName Node, string NodeUid, long Incarnation, ImmutableArray<IpAddress> UnderlayAddresses,
-        ImmutableArray<IpAddress> Vteps, string Version, int EventLevel, DateTimeOffset Since, string? ObjectUid = null) : MembershipEvent
+    public sealed record MemberJoining(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation,
+        ImmutableArray<IpAddress> UnderlayAddresses,
+        ImmutableArray<IpAddress> Vteps, [property: Redact(Sensitive.Identifier)] string Version, int EventLevel, DateTimeOffset Since,
+            [property: Redact(Sensitive.Uid)] string? ObjectUid = null) : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
 
@@ -27,8 +29,10 @@ public abstract record MembershipEvent : IEvent
 
     /// <summary>The same node under a higher incarnation: its agent has restarted, perhaps with other addresses or version.</summary>
     /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
-    public sealed record MemberRestarted(NodeName Node, string NodeUid, long Incarnation, ImmutableArray<IpAddress> UnderlayAddresses,
-        ImmutableArray<IpAddress> Vteps, string Version, int EventLevel, DateTimeOffset Since, string? ObjectUid = null) : MembershipEvent
+    public sealed record MemberRestarted(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation,
+        ImmutableArray<IpAddress> UnderlayAddresses,
+        ImmutableArray<IpAddress> Vteps, [property: Redact(Sensitive.Identifier)] string Version, int EventLevel, DateTimeOffset Since,
+            [property: Redact(Sensitive.Uid)] string? ObjectUid = null) : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
 
@@ -68,7 +72,7 @@ public abstract record MembershipEvent : IEvent
     }
 
     /// <summary>From now on the node takes no new pods (<paramref name="IsDrained"/>), or takes them again.</summary>
-    public sealed record MemberDrained(NodeName Node, string NodeUid, bool IsDrained, string Reason, DateTimeOffset Since)
+    public sealed record MemberDrained(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, bool IsDrained, string Reason, DateTimeOffset Since)
         : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
@@ -81,7 +85,7 @@ public abstract record MembershipEvent : IEvent
     /// learning of the removal.
     /// </summary>
     /// <param name="FreesCidrs">Whether somebody vouches that no pod is left on the node. Its CIDRs are then freed; otherwise it keeps them.</param>
-    public sealed record MemberRemoved(NodeName Node, string NodeUid, long Incarnation, bool FreesCidrs, string Reason,
+    public sealed record MemberRemoved(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation, bool FreesCidrs, string Reason,
         DateTimeOffset Since) : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
@@ -103,7 +107,8 @@ public abstract record MembershipEvent : IEvent
     }
 
     /// <summary>The cluster's singletons run on this node from now on.</summary>
-    public sealed record SingletonMoved(NodeName Node, string NodeUid, long Incarnation, DateTimeOffset Since) : MembershipEvent
+    public sealed record SingletonMoved(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation, DateTimeOffset Since)
+        : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
 

@@ -13,7 +13,7 @@ public abstract record MeshEvent : IEvent
     public abstract string Describe();
 
     /// <summary>The first event: the mesh's encapsulation, which its nodes must share.</summary>
-    public sealed record MeshOpened(string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : MeshEvent
+    public sealed record MeshOpened([property: Redact(Sensitive.Network)] string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : MeshEvent
     {
         public override string Describe() => $"mesh of network {Network} opened: {Overlay} port {OverlayPort}, VNI {Vni}";
     }
@@ -21,7 +21,7 @@ public abstract record MeshEvent : IEvent
     /// <summary>A node joined, or its addresses or CIDRs changed: this replaces what was known of it.</summary>
     /// <param name="PodCidrsSequenceNr">The <c>podcidr</c> event that the CIDRs come from; an older one never replaces a newer one.</param>
     /// <param name="Addresses">The node's own beside the VTEPs, in order, by which policies may name it; null: none.</param>
-    public sealed record VtepJoined(NodeName Node, string NodeUid, ImmutableArray<IpAddress> Vteps,
+    public sealed record VtepJoined(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<IpAddress> Vteps,
         ImmutableArray<Cidr> PodCidrs, long PodCidrsSequenceNr,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<IpAddress>? Addresses = null) : MeshEvent
     {
@@ -29,7 +29,7 @@ public abstract record MeshEvent : IEvent
             $"node {Node} joined the mesh: VTEP {string.Join(", ", Vteps)}, pods {string.Join(", ", PodCidrs)}";
     }
 
-    public sealed record VtepLeft(NodeName Node, string NodeUid, string Reason) : MeshEvent
+    public sealed record VtepLeft(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, string Reason) : MeshEvent
     {
         public override string Describe() => $"node {Node} left the mesh: {Reason}";
     }

@@ -12,7 +12,7 @@ public abstract record PodCidrEvent : IEvent
     public abstract string Describe();
 
     /// <summary>The first event: who decides, <c>fabric</c> or <c>kubernetes</c>. It can't be changed.</summary>
-    public sealed record SourceChosen(string Source) : PodCidrEvent
+    public sealed record SourceChosen([property: Redact(Sensitive.Identifier)] string Source) : PodCidrEvent
     {
         public override string Describe() => $"pod CIDRs come from {Source}";
     }
@@ -22,13 +22,14 @@ public abstract record PodCidrEvent : IEvent
         public override string Describe() => $"cluster CIDR {Cidr} added, one /{NodePrefixLength} for each node";
     }
 
-    public sealed record PodCidrAssigned(NodeName Node, string NodeUid, ImmutableArray<Cidr> Cidrs) : PodCidrEvent
+    public sealed record PodCidrAssigned(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Cidrs) : PodCidrEvent
     {
         public override string Describe() => $"node {Node} was assigned {string.Join(", ", Cidrs)}";
     }
 
     /// <summary>The blocks rest until the quarantine has passed, then they can be assigned again.</summary>
-    public sealed record PodCidrFreed(NodeName Node, string NodeUid, ImmutableArray<Cidr> Cidrs, string Reason, DateTimeOffset At)
+    public sealed record PodCidrFreed(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Cidrs, string Reason,
+        DateTimeOffset At)
         : PodCidrEvent
     {
         public override string Describe() => $"{string.Join(", ", Cidrs)} of node {Node} freed: {Reason}";

@@ -42,7 +42,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>A node takes part: its pods get addresses of these blocks, one of each family.</summary>
-    public sealed record BlocksTaken(NetworkName Network, NodeName Node, string NodeUid, ImmutableArray<Cidr> Blocks)
+    public sealed record BlocksTaken(NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -52,7 +52,7 @@ public abstract record VirtualNetworkEvent : IEvent
 
     /// <summary>The blocks rest until the quarantine has passed. Until then only the node that held them may take them.</summary>
     public sealed record BlocksReturned(
-        NetworkName Network, NodeName Node, string NodeUid, ImmutableArray<Cidr> Blocks, string Reason, DateTimeOffset At)
+        NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks, string Reason, DateTimeOffset At)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -69,7 +69,8 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>A pod asked for this address, which lies outside its node's block.</summary>
-    public sealed record AddressClaimed(NetworkName Network, IpAddress Address, NodeName Node, string NodeUid, AttachmentId Attachment)
+    public sealed record AddressClaimed(NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid,
+        AttachmentId Attachment)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -81,7 +82,7 @@ public abstract record VirtualNetworkEvent : IEvent
     /// Set when the node was removed and could not return the address itself. The pod may still run, so the address rests as blocks do.
     /// </param>
     public sealed record ClaimReleased(
-        NetworkName Network, IpAddress Address, NodeName Node, string NodeUid, AttachmentId Attachment, string Reason,
+        NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, AttachmentId Attachment, string Reason,
         DateTimeOffset? RestsSince = null)
         : VirtualNetworkEvent
     {

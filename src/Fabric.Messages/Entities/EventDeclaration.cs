@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Fabric.Messages;
 
 /// <summary>All that is declared about an event. <see cref="EventCatalog.Builder"/> makes it.</summary>
-/// <param name="Json">Its stored form.</param>
+/// <param name="Json">Its stored form. Redaction follows the types and the <see cref="RedactAttribute"/>s in it.</param>
 /// <param name="Level">The level of the release that brought it.</param>
 public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Level)
 {

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization.Metadata;
+
 namespace Fabric.Messages;
 
 /// <summary>Declares a feature's events. The catalogs, the search for events, timelines and redaction all follow from it.</summary>
@@ -11,6 +13,9 @@ public abstract class FeatureEvents : IContribution
 
     /// <summary>The events of a journal of its own, beside the node's; null if it has none.</summary>
     public virtual EventCatalog? OwnCatalog => null;
+
+    /// <summary>The stored forms of its snapshots beside its part of the node's state, by their manifests.</summary>
+    public virtual IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots => [];
 
     /// <summary>The beginning of its stream's name in the node's journal.</summary>
     public string StreamPrefix => $"observed/{StreamKind}/";

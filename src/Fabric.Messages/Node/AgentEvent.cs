@@ -22,7 +22,8 @@ public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeNam
     }
 
     /// <param name="UnreachableFrom">The nodes whose agents it does not answer.</param>
-    public sealed record AgentUnreachable(PersistenceId Source, long SequenceNr, NodeName Node, ImmutableArray<string> UnreachableFrom)
+    public sealed record AgentUnreachable(PersistenceId Source, long SequenceNr, NodeName Node,
+        [property: Redact(Sensitive.Node)] ImmutableArray<string> UnreachableFrom)
         : AgentEvent(Source, SequenceNr, Node)
     {
         [JsonIgnore]
@@ -36,7 +37,8 @@ public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeNam
     }
 
     /// <param name="UnreachableFrom">Whom it did not answer before; empty if it has left in good order.</param>
-    public sealed record AgentGone(PersistenceId Source, long SequenceNr, NodeName Node, ImmutableArray<string> UnreachableFrom)
+    public sealed record AgentGone(PersistenceId Source, long SequenceNr, NodeName Node,
+        [property: Redact(Sensitive.Node)] ImmutableArray<string> UnreachableFrom)
         : AgentEvent(Source, SequenceNr, Node)
     {
         [JsonIgnore]

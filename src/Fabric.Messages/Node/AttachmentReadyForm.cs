@@ -9,7 +9,7 @@ namespace Fabric.Messages;
 /// is set then, beside the facts that the attachment became ready with.
 /// </summary>
 internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
-    string InterfaceUuid)
+    [property: Redact(Sensitive.Identifier)] string InterfaceUuid)
 {
     public const string Manifest = "attachment-ready/1";
 

@@ -14,7 +14,8 @@ public abstract record BridgeEvent : IEvent
 
     /// <summary>The bridge's desired configuration, from which everything on the bridge follows.</summary>
     /// <param name="ServiceCidrs">Addresses of Services, to which the host translates; null: none are known.</param>
-    public sealed record BridgeConfigured(string Bridge, string DatapathType, int PipelineVersion, InterfaceName Gateway,
+    public sealed record BridgeConfigured([property: Redact(Sensitive.Identifier)] string Bridge, [property: Redact(Sensitive.Identifier)] string DatapathType,
+        int PipelineVersion, InterfaceName Gateway,
         MacAddress GatewayMac, OfPort GatewayOfPort, InterfaceName TunnelPort, OfPort TunnelOfPort, OverlayKind Overlay,
         int OverlayPort, Vni Vni, int MtuBytes, int ConntrackZone, ImmutableArray<Cidr> ClusterCidrs, ImmutableArray<Cidr> PodCidrs,
         ImmutableArray<IpAddress> Vteps,

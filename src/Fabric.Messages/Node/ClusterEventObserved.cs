@@ -8,8 +8,9 @@ namespace Fabric.Messages;
 /// </summary>
 /// <param name="Source">The event's stream in the cluster journal.</param>
 /// <param name="SequenceNr">The event's sequence number in that stream. The highest one marks how far the stream has been observed.</param>
-public sealed record ClusterEventObserved(PersistenceId Source, long SequenceNr, string Manifest, Hlc Hlc, JsonElement Payload,
-    string Description) : IObservedEvent
+public sealed record ClusterEventObserved(PersistenceId Source, long SequenceNr, [property: Redact(Sensitive.Identifier)] string Manifest, Hlc Hlc,
+    JsonElement Payload,
+    [property: Redact(Sensitive.Description)] string Description) : IObservedEvent
 {
     public string Describe() => $"{Source} #{SequenceNr}: {Description}";
 }

@@ -14,7 +14,8 @@ public abstract record FlowEvent : IEvent
 
     /// <summary>Open vSwitch confirmed one bundle. The ids are those of the flows' texts (docs/journal-format.md, interned text).</summary>
     /// <param name="SentAt">When the bundle was sent; the change happened between this and <paramref name="ConfirmedAt"/>.</param>
-    public sealed record FlowsChanged(ImmutableArray<long> Removed, ImmutableArray<long> Added, string Reason,
+    public sealed record FlowsChanged([property: Redact(Sensitive.FlowId)] ImmutableArray<long> Removed,
+        [property: Redact(Sensitive.FlowId)] ImmutableArray<long> Added, string Reason,
         DateTimeOffset SentAt, DateTimeOffset ConfirmedAt) : FlowEvent, IInterningEvent, IPastEvent
     {
         DateTimeOffset IPastEvent.Began => SentAt;
@@ -27,7 +28,8 @@ public abstract record FlowEvent : IEvent
 
     /// <summary>The same flows were programmed again, for example after a restart of Open vSwitch.</summary>
     /// <param name="Digest">SHA-256 over the sorted ids, which proves that the set is the one already known.</param>
-    public sealed record FlowsReprogrammed(int Count, string Digest, string Reason, DateTimeOffset SentAt, DateTimeOffset ConfirmedAt)
+    public sealed record FlowsReprogrammed(int Count, [property: Redact(Sensitive.Identifier)] string Digest, string Reason, DateTimeOffset SentAt,
+        DateTimeOffset ConfirmedAt)
         : FlowEvent, IPastEvent
     {
         DateTimeOffset IPastEvent.Began => SentAt;
@@ -71,7 +73,7 @@ public abstract record FlowEvent : IEvent
     /// <summary>
     /// The journal could not be written for a while. <paramref name="Programmed"/> has the flows on the bridge when it could be written again.
     /// </summary>
-    public sealed record HistoryGap(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<long> Programmed)
+    public sealed record HistoryGap(DateTimeOffset From, DateTimeOffset To, string Reason, [property: Redact(Sensitive.FlowId)] ImmutableArray<long> Programmed)
         : FlowEvent, IInterningEvent
     {
         [JsonIgnore]

@@ -12,7 +12,8 @@ public abstract record NodeEvent : IEvent
 
     public abstract string Describe();
 
-    public sealed record AgentStarted(NodeName Node, string NodeUid, long Incarnation, string Version, string BootId, bool NewBoot)
+    public sealed record AgentStarted(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation,
+        [property: Redact(Sensitive.Identifier)] string Version, [property: Redact(Sensitive.Identifier)] string BootId, bool NewBoot)
         : NodeEvent
     {
         public override string Describe() =>
@@ -75,7 +76,7 @@ public abstract record NodeEvent : IEvent
     /// <summary>BFD on the path to a peer came up or went down; not written for a path that is up when it is first seen.</summary>
     /// <param name="State"><c>up</c>, <c>down</c>, <c>init</c> or <c>admin_down</c>.</param>
     /// <param name="Diagnostic">Why it was last taken down, in Open vSwitch's words (RFC 5880, 4.1), or null.</param>
-    public sealed record PeerPathChanged(NodeName Peer, string State, string? Diagnostic) : NodeEvent
+    public sealed record PeerPathChanged(NodeName Peer, [property: Redact(Sensitive.Identifier)] string State, string? Diagnostic) : NodeEvent
     {
         public override string Describe() => $"path to {Peer} {State}{(State != "up" && Diagnostic is { } why ? $": {why}" : "")}";
     }

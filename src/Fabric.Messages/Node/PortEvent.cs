@@ -30,7 +30,7 @@ public abstract record PortEvent : IEvent
     public sealed record AttachmentRequested(
         AttachmentId Attachment,
         NetworkName Network,
-        string ConfigurationDigest,
+        [property: Redact(Sensitive.Identifier)] string ConfigurationDigest,
         SandboxRef Sandbox,
         InterfaceName HostInterface,
         MacAddress Mac,
@@ -39,11 +39,11 @@ public abstract record PortEvent : IEvent
         PersistenceId Bridge,
         ImmutableArray<PersistenceId> Pools,
         ImmutableArray<IpAddress> RequestedAddresses,
-        string? IpamPlugin,
+        [property: Redact(Sensitive.Identifier)] string? IpamPlugin,
         ImmutableArray<AddressPrefix> DelegatedAddresses,
         ImmutableArray<PodRoute> Routes,
         int Attempt,
-        string BootId,
+        [property: Redact(Sensitive.Identifier)] string BootId,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualAttachment? Virtual = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DelegatedAnswer? Delegated = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] InterfaceName? MadeWith = null,
@@ -92,7 +92,7 @@ public abstract record PortEvent : IEvent
     /// </param>
     /// <param name="UserOfPort">The port's number on a bridge that is not Fabric's, which may exceed <see cref="OfPort"/>'s range.</param>
     public sealed record AttachmentReady(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac,
-        OfPort OfPort, string InterfaceUuid,
+        OfPort OfPort, [property: Redact(Sensitive.Identifier)] string InterfaceUuid,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? LinkMadeAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ForwardingAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PodRoute>? RoutesLeftOut = null,
@@ -157,7 +157,8 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>The attachment can't be completed; everything done for it is being undone.</summary>
-    public sealed record AttachmentFailed(int Attempt, string Stage, string Code, string Message) : PortEvent
+    public sealed record AttachmentFailed(int Attempt, [property: Redact(Sensitive.Identifier)] string Stage,
+        [property: Redact(Sensitive.Identifier)] string Code, string Message) : PortEvent
     {
         public override string Describe() => $"attachment failed at {Stage}: {Message}";
     }
@@ -180,7 +181,7 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>A step of the detachment failed and will be tried again.</summary>
-    public sealed record DetachDelayed(int Attempt, string Stage, string Reason) : PortEvent
+    public sealed record DetachDelayed(int Attempt, [property: Redact(Sensitive.Identifier)] string Stage, string Reason) : PortEvent
     {
         public override string Describe() => $"detach delayed at {Stage}: {Reason}";
     }
@@ -203,7 +204,8 @@ public abstract record PortEvent : IEvent
 }
 
 /// <summary>The Kubernetes pod behind an attachment, as CNI_ARGS names it.</summary>
-public sealed record PodRef(string Namespace, string Name, string Uid)
+public sealed record PodRef([property: Redact(Sensitive.Namespace)] string Namespace, [property: Redact(Sensitive.Pod)] string Name,
+    [property: Redact(Sensitive.Uid)] string Uid)
 {
     /// <summary>The pod as events name it.</summary>
     public ObjectRef ToObjectRef() => new("Pod", Namespace, Name, Uid, "");

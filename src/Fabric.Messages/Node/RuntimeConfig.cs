@@ -45,7 +45,7 @@ public sealed record RuntimeConfig(
 /// <summary>A port of the node that leads to a port of the pod.</summary>
 /// <param name="Protocol"><c>tcp</c>, <c>udp</c> or <c>sctp</c>.</param>
 /// <param name="Address">The one address of the node that leads to the pod. Null: all; <c>0.0.0.0</c> or <c>::</c>: all of that family.</param>
-public sealed record HostPort(int Port, int ContainerPort, string Protocol, IpAddress? Address)
+public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sensitive.Identifier)] string Protocol, IpAddress? Address)
 {
     /// <summary>Whether some packet would belong to both.</summary>
     public bool Overlaps(HostPort other) => Port == other.Port && Protocol == other.Protocol

@@ -26,7 +26,8 @@ public abstract record TunnelEvent : IEvent
     /// </param>
     /// <param name="Addresses">The peer's own beside the VTEPs, by which policies may name it; null: none.</param>
     /// <param name="VtepMacs">The MAC of each VTEP, for a peer whose VTEPs are VXLAN devices of the kernel, as flannel's are; otherwise null.</param>
-    public sealed record TunnelOpened(NodeName Peer, string PeerUid, ImmutableArray<IpAddress> Vteps, ImmutableArray<Cidr> PodCidrs,
+    public sealed record TunnelOpened(NodeName Peer, [property: Redact(Sensitive.Uid)] string PeerUid, ImmutableArray<IpAddress> Vteps,
+        ImmutableArray<Cidr> PodCidrs,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] uint? Key = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] Vni? RoutedVni = null,

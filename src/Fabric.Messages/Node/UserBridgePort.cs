@@ -18,15 +18,15 @@ namespace Fabric.Messages;
 /// <param name="Function">The pod's interface, if the port's device is its representor; null for a veth pair.</param>
 public sealed record UserBridgePort(
     string Database,
-    string Bridge,
+    [property: Redact(Sensitive.Identifier)] string Bridge,
     bool IsUserspace,
-    string VlanMode,
+    [property: Redact(Sensitive.Identifier)] string VlanMode,
     int? Tag,
     ImmutableArray<int> Trunks,
     int? OfPortRequest,
-    string InterfaceType,
+    [property: Redact(Sensitive.Identifier)] string InterfaceType,
     string? LogicalPort,
-    string PodUid,
+    [property: Redact(Sensitive.Uid)] string PodUid,
     int UpWithinMs,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MirrorUse>? Mirrors = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualFunction? Function = null)

@@ -1,19 +1,18 @@
 using System.Globalization;
-using Fabric.Messages;
 
-namespace Fabric.Policy;
+namespace Fabric.Messages;
 
 /// <summary>A connection as policies see it: by the addresses and the port with which it began.</summary>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="Port">The destination's port; 0 for a protocol without ports.</param>
-public readonly record struct PolicyConnection(IpAddress Source, IpAddress Target, byte Protocol, ushort Port)
+public readonly record struct ConnectionTuple(IpAddress Source, IpAddress Target, byte Protocol, ushort Port)
 {
     /// <summary>What was asked for: <c>tcp/5432</c>, or <c>icmp</c>.</summary>
     public string Service => Protocol switch
     {
         1 => "icmp",
         58 => "icmpv6",
-        PolicyPort.Tcp or PolicyPort.Udp or PolicyPort.Sctp => new PolicyPort(Protocol, Port).ToString(),
+        PortRange.Tcp or PortRange.Udp or PortRange.Sctp => new PortRange(Protocol, Port).ToString(),
         _ => string.Create(CultureInfo.InvariantCulture, $"protocol {Protocol}"),
     };
 }

@@ -6,29 +6,29 @@ namespace Fabric.Messages;
 /// <summary>Destination ports of one protocol, written as <c>tcp</c> (all ports), <c>tcp/80</c> or <c>udp/8000-8010</c>.</summary>
 /// <param name="Protocol">The IP protocol: 6, 17 or 132.</param>
 /// <param name="First">0 with <paramref name="Last"/> 65535: every port.</param>
-[JsonConverter(typeof(ParsableJsonConverter<PolicyPort>))]
-public readonly record struct PolicyPort(byte Protocol, ushort First, ushort Last) : IComparable<PolicyPort>, ITextValue<PolicyPort>
+[JsonConverter(typeof(ParsableJsonConverter<PortRange>))]
+public readonly record struct PortRange(byte Protocol, ushort First, ushort Last) : IComparable<PortRange>, ITextValue<PortRange>
 {
     public const byte Tcp = 6;
     public const byte Udp = 17;
     public const byte Sctp = 132;
 
-    public PolicyPort(byte protocol, ushort port)
+    public PortRange(byte protocol, ushort port)
         : this(protocol, port, port)
     {
     }
 
     /// <summary>Every port of a protocol.</summary>
-    public static PolicyPort All(byte protocol) => new(protocol, 0, ushort.MaxValue);
+    public static PortRange All(byte protocol) => new(protocol, 0, ushort.MaxValue);
 
     public bool IsAll => First == 0 && Last == ushort.MaxValue;
 
     public bool Contains(byte protocol, ushort port) => protocol == Protocol && port >= First && port <= Last;
 
-    public static PolicyPort Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
+    public static PortRange Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not PROTOCOL, PROTOCOL/PORT or PROTOCOL/FIRST-LAST");
 
-    public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PolicyPort result)
+    public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out PortRange result)
     {
         result = default;
         var slash = s.IndexOf('/');
@@ -50,11 +50,11 @@ public readonly record struct PolicyPort(byte Protocol, ushort First, ushort Las
         var dash = ports.IndexOf('-');
         if (!TryPort(dash < 0 ? ports : ports[..dash], out var first) || !TryPort(dash < 0 ? ports : ports[(dash + 1)..], out var last) || last < first)
             return false;
-        result = new PolicyPort(protocol, first, last);
+        result = new PortRange(protocol, first, last);
         return true;
     }
 
-    public int CompareTo(PolicyPort other) => (Protocol, First, Last).CompareTo((other.Protocol, other.First, other.Last));
+    public int CompareTo(PortRange other) => (Protocol, First, Last).CompareTo((other.Protocol, other.First, other.Last));
 
     public override string ToString()
     {

@@ -13,11 +13,8 @@ public readonly record struct Vni : IComparable<Vni>, IComparable, ITextValue<Vn
     /// <summary>Reserved for BFD's packets on the paths between nodes; no network has it.</summary>
     public static readonly Vni OfPaths = new(Max);
 
-    /// <summary>
-    /// The key of answers from outside to pods that have left the cluster on another node. The 4,095 keys after it are those of their own packets
-    /// (<see cref="EgressNumber"/>).
-    /// </summary>
-    public static readonly Vni OfEgressAnswers = new(0xFF_C000);
+    /// <summary>This key and the next 4,095 carry features' own packets between nodes. No network may have one.</summary>
+    public static readonly Vni FirstReserved = new(0xFF_C000), LastReserved = new(0xFF_CFFF);
 
     public Vni(uint value)
     {
@@ -28,8 +25,7 @@ public readonly record struct Vni : IComparable<Vni>, IComparable, ITextValue<Vn
 
     public uint Value { get; }
 
-    /// <summary>Whether it is reserved for packets of pods that leave the cluster on another node, and for their answers.</summary>
-    public bool IsOfEgress => (Value & ~(uint)EgressNumber.Max) == OfEgressAnswers.Value;
+    public bool IsReserved => Value >= FirstReserved.Value && Value <= LastReserved.Value;
 
     public static Vni Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");

@@ -4,12 +4,12 @@ using Fabric.History;
 using Fabric.Linux;
 using Fabric.Ovs.Unixctl;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Node.Agent;
 
 /// <summary>Says in time that the connection tracker fills up: nothing else would explain why no new connection begins.</summary>
 /// <param name="state">The node's state now.</param>
 /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
-internal sealed class TrackerWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, AgentLog log)
+internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(10);
 

@@ -15,7 +15,6 @@ using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.Linen;
 using Fabric.Node.Install;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -29,7 +28,6 @@ internal static class ControlPlane
     /// <summary>This machine's kernel, Open vSwitch and cluster store.</summary>
     public static IServiceCollection AddMachine(this IServiceCollection services) => services
         .AddSingleton<IKernel>(OpenKernel)
-        .AddSingleton<IFloatingAddresses>(OpenFloatingAddresses)
         .AddSingleton<IMachineProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>().Warn))
         .AddSingleton(s =>
         {
@@ -37,7 +35,7 @@ internal static class ControlPlane
             return new OvsSwitch(options.OvsDb, options.OvsRunDir, s.GetRequiredService<TimeProvider>(), log.Warn)
             {
                 SFlowTargets = options.SFlowTargets,
-                TakeOver = LinenBridges.TakeOverAsync,
+                TakeOver = s.GetService<SwitchTakeOver>(),
             };
         })
         .AddSingleton<ISwitch>(s => s.GetRequiredService<OvsSwitch>())
@@ -199,19 +197,6 @@ internal static class ControlPlane
         catch (NetlinkException e)
         {
             throw new AgentException($"{e.Message}; the agent needs the capability NET_ADMIN", e);
-        }
-    }
-
-    private static LinuxFloatingAddresses OpenFloatingAddresses(IServiceProvider services)
-    {
-        try
-        {
-            return new LinuxFloatingAddresses(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
-                services.GetRequiredService<AgentLog>().Warn);
-        }
-        catch (SystemCallException e)
-        {
-            throw new AgentException($"{e.Message}; the agent needs the capability NET_RAW", e);
         }
     }
 

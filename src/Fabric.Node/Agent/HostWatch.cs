@@ -4,20 +4,17 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
-using Fabric.Node.Policies;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses, its connection tracker, and the servers in its pods.</summary>
-internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows, Reconciler reconciler, HostNetworkWatch hostNetwork, OvsSwitch ovs,
+/// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses and its conntrack table.</summary>
+internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatch hostNetwork,
     NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
 {
     private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, log);
-    private readonly ListeningPortScanner _servers = new(fold, flows, reconciler, ovs.CountFlowsAsync, ListeningPortScanner.Read, time);
-    private readonly TrackerWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
+    private readonly ConntrackWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
 
     public NodeFacts AddTo(NodeFacts facts) => facts with { Tracker = _tracker.Load };
 
@@ -26,7 +23,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, FlowPlan flows,
         hostNetwork.Changed += _addresses.Wake;
         try
         {
-            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _servers.RunAsync(term), _tracker.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _tracker.RunAsync(term)], cancellationToken);
         }
         finally
         {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
-using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -10,7 +9,7 @@ namespace Fabric.Node.Checks;
 /// <summary>Compares the flows in a journal with those that this version plans for the same state.</summary>
 internal sealed class DryRun(NodeOptions options, string journal, string version, TimeProvider time)
 {
-    /// <summary>A running agent records flows and Services up to a second after the state that caused them.</summary>
+    /// <summary>A running agent records flows up to a second after the state that caused them.</summary>
     private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(2);
 
     /// <exception cref="HistoryException">This version can't replay the journal.</exception>
@@ -32,14 +31,11 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
     private async Task<DryRunReport> CompareAsync(CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var past = await history.StateAsync((EventBound?)null, cancellationToken);
-        await using var ofServices = await ServiceHistory.OpenAsync(journal, cancellationToken);
-        var services = ofServices is null ? null : await ServiceHistory.AtAsync(journal, null, cancellationToken);
-        if ((past.StoppedAt ?? services?.StoppedAt) is { } stop)
+        var past = await FeatureStates.CompleteAsync(history, await history.StateAsync((EventBound?)null, cancellationToken), cancellationToken);
+        if (past.StoppedAt is { } stop)
             throw new HistoryException($"version {version} can't replay the journal: {stop}");
         // Other programs' changes to the bridge are not this version's doing.
-        var before = await PastNode.OfAsync(
-            past with { State = past.State with { Drift = null } }, services?.State ?? ServiceState.Empty, new FlowTexts(history), cancellationToken);
+        var before = await PastNode.OfAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
         var plan = AgentFeature.NewFlowPlan(options);
         plan.HasMeters = true;
         var after = before.With(before.State, plan.For(before.State).Values.SelectMany(flows => flows)

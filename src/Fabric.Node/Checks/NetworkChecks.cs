@@ -73,5 +73,5 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
     }
 
     private bool CarriesPods(Link link) => link.Name == GatewayShape.Device.Value || link.Name == "kube-ipvs0"
-        || options.HasFlannelPeers && (link.Name == "cni0" || link.Name.StartsWith("flannel", StringComparison.Ordinal));
+        || HostRequirements.Of(options).PodDevices.Any(prefix => link.Name.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -162,7 +162,7 @@ public static class Conflist
     {
         var entry = new JsonObject { ["type"] = Portmap, [Capabilities] = new JsonObject { [HostPorts] = true } };
         foreach (var family in hasIptables ? (string[])["V4", "V6"] : [])
-            entry[$"conditions{family}"] = new JsonArray("-m", "mark", "--mark", $"0x0/0x{FloatingAddress.PacketMark:x}");
+            entry[$"conditions{family}"] = new JsonArray("-m", "mark", "--mark", $"0x0/0x{ManagedAddress.PacketMark:x}");
         return entry;
     }
 

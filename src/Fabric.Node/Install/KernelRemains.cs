@@ -5,14 +5,13 @@ using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.Node.Install;
 
 /// <summary>What agents have left in the kernel: host ends of pod links, nftables tables, and the features' devices, addresses and routes.</summary>
 internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDisposable
 {
-    private static readonly string[] Tables = ["inet fabric", "netdev fabric", "inet fabric-addresses"];
+    private static readonly string[] Tables = ["inet fabric", "netdev fabric"];
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
 
@@ -35,12 +34,6 @@ internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDispos
         // A network card's devices stay, without Fabric's marks. A pod's function comes back with the end of its namespace.
         foreach (var link in _host.ListLinks().Where(l => LinkAlias.TryParseRepresentor(l.Alias, out _) || LinkAlias.TryParseFunction(l.Alias, out _)))
             _host.ChangeLink(link.Index, new LinkChange { Alias = "" });
-        // Before the table that keeps others from the machine's servers at them.
-        foreach (var address in _host.ListAddresses().Where(FloatingAddress.Is))
-        {
-            if (_host.DeleteAddress(address))
-                report($"address {address.Address} removed");
-        }
         foreach (var change in features.SelectMany(feature => feature.RemoveRoutes(_host)))
             report(change);
         using var nftables = Nftables.Open();
@@ -56,6 +49,6 @@ internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDispos
 
     private bool IsOurs(Link link) =>
         LinkAlias.TryParse(link.Alias, out _)
-            || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup or VlanInterfaces.Group
+            || link.Group is LinkReaper.RemovalGroup or LinuxKernel.HostGroup
                 || features.Any(feature => feature.LinkGroups.Contains(link.Group));
 }

@@ -1,14 +1,12 @@
 using System.CommandLine;
 using System.Net;
 using System.Runtime.InteropServices;
-using Fabric.Agent.Base;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Services;
 
 namespace Fabric.Node.Install;
 
@@ -139,9 +137,8 @@ internal static class UninstallCommand
             errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
             return null;
         }
-        // Without kube-proxy, the API server's ClusterIP goes with the bridge. The journal is removed last.
-        var servers = new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time);
-        return new NodeObjectRemains(servers.Behind(place), new NodeName(name), features, time);
+        // A feature may need the journal to find the API server, so that is removed last.
+        return new NodeObjectRemains(IStartStep.Locate(place, raw, time), new NodeName(name), features, time);
     }
 
     private static Option<string?> Like(OptionSpec spec)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cli;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 

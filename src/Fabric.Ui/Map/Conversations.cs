@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Traffic;
@@ -25,7 +26,7 @@ internal sealed class Conversations(TrafficSource traffic)
         .. from record in records
            let flow = record.Flow
            where !flow.IsExempt
-           let connection = new PolicyConnection(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
+           let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
            group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into same
            select new Talk(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last), null),
     ];

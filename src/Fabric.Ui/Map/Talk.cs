@@ -8,7 +8,7 @@ namespace Fabric.Ui.Map;
 /// <param name="Target">As <paramref name="Source"/>.</param>
 /// <param name="Refusal">What policies say against it at the map's moment; null: nothing.</param>
 public sealed record Talk(
-    string Source, string Target, PolicyConnection Connection, NetworkName? Network, DateTimeOffset First, DateTimeOffset Last, PolicyRuling? Refusal)
+    string Source, string Target, ConnectionTuple Connection, NetworkName? Network, DateTimeOffset First, DateTimeOffset Last, PolicyRuling? Refusal)
 {
     public bool IsRefused => Refusal is not null;
 

@@ -10,7 +10,7 @@ namespace Fabric.Ui.Map;
 internal sealed class TalkJudge
 {
     private readonly Dictionary<NodeName, (PolicyState Policies, ServiceJudge Judge)> _judges = [];
-    private readonly Dictionary<(PolicyConnection, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyRuling? Refusal)> _known = [];
+    private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyRuling? Refusal)> _known = [];
 
     /// <param name="nodes">The states of the nodes that pods were on, by the pods' names.</param>
     public Talk Judge(Talk talk, IReadOnlyDictionary<string, NodeState> nodes)

@@ -3,6 +3,7 @@ using Fabric.CommandLine;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Policies;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Services;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Reach;

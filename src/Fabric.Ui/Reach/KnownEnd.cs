@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.History;
+using Fabric.Services;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Reach;

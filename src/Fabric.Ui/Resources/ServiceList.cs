@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Services;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Resources;

@@ -1,4 +1,5 @@
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Ui.Timeline;
 

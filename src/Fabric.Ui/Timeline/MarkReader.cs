@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Timeline;

@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Ui.Traffic;
 

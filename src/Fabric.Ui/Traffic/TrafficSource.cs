@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
+using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Ui.Journals;
 

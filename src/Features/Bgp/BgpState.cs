@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Bgp;
 
 /// <summary>This node's BGP sessions and advertised routes: the fold over its <see cref="BgpEvent"/>.</summary>
 /// <param name="Sessions">By their names.</param>

@@ -1,8 +1,9 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.History;
+namespace Fabric.Compatibility;
 
 /// <summary>Pods' ports on bridges that are not Fabric's, in <c>ports</c> and <c>verify</c>.</summary>
 internal sealed class OvsCniHistory : IPortDetails

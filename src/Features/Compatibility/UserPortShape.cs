@@ -2,7 +2,7 @@ using Fabric.Messages;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.History;
+namespace Fabric.Compatibility;
 
 /// <summary>How a pod's port on a bridge that is not Fabric's looks in Open vSwitch.</summary>
 public static class UserPortShape

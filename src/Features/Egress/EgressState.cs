@@ -1,19 +1,21 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Egress;
 
 /// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are ways, it is not known of a pod that is missing whether one is for it.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource
+    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses
 {
     public static EgressState Empty { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressWay>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
 
     // The order is ordinal after reading a snapshot too.
+    [Redact(Sensitive.Text, Keys = Sensitive.PodKey)]
     public ImmutableSortedDictionary<string, PodEgress> Pods { get; init; } = Pods.WithComparers(StringComparer.Ordinal);
 
     /// <summary>Addresses of Services, which are not outside.</summary>
@@ -31,6 +33,12 @@ public sealed record EgressState(
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("egress", EgressStateJson.Default.EgressState);
 
     bool IPeerPathSource.UsesTunnel => !IsEmpty;
+
+    IpAddress? IOutboundAddresses.AddressOf(string pod, bool isV6) =>
+        Pods.GetValueOrDefault(pod)?.Number is { } number ? Ways.GetValueOrDefault(number)?.ExitOf(isV6)?.Address : null;
+
+    IEnumerable<(IpAddress Address, string Owner)> IOutboundAddresses.HeldBy(NodeName node) =>
+        from way in Ways.Values from exit in way.Exits where exit.Node == node select (exit.Address, $"EgressAddress {way.Name}");
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Policy;
 
 /// <summary>What the policies of the cluster mean for this node's pods: the fold over the node's <see cref="PoliciesChanged"/>.</summary>
 /// <param name="SequenceNr">
@@ -14,8 +15,8 @@ namespace Fabric.Entities;
 public sealed record PolicyState(
     long SequenceNr,
     ImmutableSortedDictionary<uint, PolicyRule> Rules,
-    ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Sets,
-    ImmutableSortedDictionary<string, PodPolicies> Pods) : IStateSlice
+    [property: Redact(Sensitive.Text, Keys = Sensitive.Selector)] ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Sets,
+    [property: Redact(Sensitive.Text, Keys = Sensitive.PodKey)] ImmutableSortedDictionary<string, PodPolicies> Pods) : IStateSlice
 {
     public static PolicyState Empty { get; } = new(
         0,

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Policy;
 
 /// <summary>
 /// The latest changes of the sets that rules name. Whoever knows an earlier state learns from them which members may differ, without a walk over

@@ -62,7 +62,7 @@ public static class ServiceGroups
     {
         ArgumentNullException.ThrowIfNull(flow);
         return flow is { Table: (byte)PipelineTable.ServiceAffinity, IdleTimeout: > 0 }
-            && Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == FlowKind.Service;
+            && Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == ServicesFeature.FlowKind;
     }
 
     /// <summary>The frontend's groups, each before those that lead to it.</summary>
@@ -116,7 +116,7 @@ public static class ServiceGroups
 
         GroupDescription Group(uint number, ImmutableArray<ActionList> among) =>
             frontend.AffinitySeconds != 0 ? ByClient(number, among, frontend.IsV6)
-            : frontend.Protocol != PolicyPort.Udp || among.Length == 1 ? ByConnection(number, among)
+            : frontend.Protocol != PortRange.Udp || among.Length == 1 ? ByConnection(number, among)
             : ByConnection(number, among) with { Selection = WithUdpPorts(number, isPart: number != id, frontend.IsV6) };
     }
 

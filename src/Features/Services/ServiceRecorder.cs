@@ -2,7 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Services;
 
 /// <summary>Appends to the journal of Services. It decides nothing and has no state: the fold over that journal is <see cref="ServiceState"/>.</summary>
 public sealed class ServiceRecorder : IEntity<ServiceRecorder.State>

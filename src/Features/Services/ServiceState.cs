@@ -4,9 +4,10 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Services;
 
 /// <summary>What a node serves for the cluster's Services: the fold over the node's <see cref="ServicesChanged"/>.</summary>
 /// <remarks>

@@ -1,18 +1,20 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Kubernetes;
 
-namespace Fabric.Kubernetes;
+namespace Fabric.VirtualIps;
 
-/// <summary>An AddressPool (fabric.cni.dev/v1alpha1): addresses that the cluster may give to Services and EgressAddresses.</summary>
+/// <summary>An AddressPool (fabric.cni.dev/v1alpha1): addresses that the cluster may assign to Services and other objects.</summary>
 public sealed record AddressPoolObject(ObjectMeta Metadata, AddressPoolSpec? Spec = null, AddressPoolStatus? Status = null) : IApiObject
 {
     public static ResourceKind<AddressPoolObject> Resource { get; } =
-        new("fabric.cni.dev", "v1alpha1", "AddressPool", "addresspools", IsNamespaced: false, KubernetesJson.Default.AddressPoolObject);
+        new("fabric.cni.dev", "v1alpha1", "AddressPool", "addresspools", IsNamespaced: false, AddressPoolJson.Default.AddressPoolObject);
 }
 
 /// <param name="Addresses">Each a CIDR, FIRST-LAST or a single address.</param>
 /// <param name="Namespaces">Whose Services may have the addresses; null or empty: all.</param>
 /// <param name="ServiceSelector">Which Services may have them, by their labels; null or empty: all.</param>
-/// <param name="EgressSelector">Which EgressAddresses may have them, by their labels; an empty one: all.</param>
+/// <param name="EgressSelector">Which objects may have them as source addresses of pods, by their labels; an empty one: all.</param>
 /// <param name="Priority">Of several pools for an object, the one with the highest gives first; null: 0.</param>
 /// <param name="NodeSelector">The nodes that may announce the addresses; null or empty: all.</param>
 /// <param name="Interfaces">The interfaces on which they may be announced, the preferred one first; null or empty: the one whose subnet has them.</param>
@@ -27,3 +29,11 @@ public sealed record AddressPoolSpec(ImmutableArray<string>? Addresses = null, I
 /// <param name="Free">How many it can give now.</param>
 public sealed record AddressPoolStatus(
     long? ObservedGeneration = null, int? Used = null, long? Free = null, ImmutableArray<ObjectCondition>? Conditions = null);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectRequiredConstructorParameters = false,
+    Converters = [typeof(WholeSeconds)])]
+[JsonSerializable(typeof(AddressPoolObject))]
+internal sealed partial class AddressPoolJson : JsonSerializerContext;

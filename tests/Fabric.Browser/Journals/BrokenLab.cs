@@ -1,5 +1,6 @@
 using System.Text;
 using Fabric.EndToEnd;
+using Fabric.FlowRecords;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;

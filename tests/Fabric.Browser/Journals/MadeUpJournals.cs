@@ -1,5 +1,5 @@
 using Fabric.History.Tests;
-using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Browser;
 

@@ -1,4 +1,4 @@
-using Fabric.Messages;
+using Fabric.FlowRecords;
 using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Cli.Tests.Traffic;

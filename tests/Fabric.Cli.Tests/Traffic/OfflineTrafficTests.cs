@@ -1,4 +1,4 @@
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.History.Tests;
 using static Fabric.History.Tests.Traffic.Flows;
 

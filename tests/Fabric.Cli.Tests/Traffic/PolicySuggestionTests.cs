@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.CommandLine.Output;
+using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Policy;
 using static Fabric.History.Tests.Traffic.Flows;
@@ -13,8 +14,8 @@ public sealed class PolicySuggestionTests
     {
         var dns = Pod("dns-1", "10.244.2.9", B, "kube-system") with { Labels = "k8s-app=dns,version=1.10" };
         var yaml = ManifestText.Of(Suggest(
-            Direct, new(Web, dns, PolicyPort.Udp, 53), new(Web, dns, PolicyPort.Tcp, 53), Direct with { Port = 22, Ingress = Denial },
-            new(new TrafficEnd(IpAddress.Parse("10.244.1.2"), TrafficEndKind.Node, A), Web, PolicyPort.Tcp, 8080)).Policies.Skip(1), isJson: false);
+            Direct, new(Web, dns, PortRange.Udp, 53), new(Web, dns, PortRange.Tcp, 53), Direct with { Port = 22, Ingress = Denial },
+            new(new TrafficEnd(IpAddress.Parse("10.244.1.2"), TrafficEndKind.Node, A), Web, PortRange.Tcp, 8080)).Policies.Skip(1), isJson: false);
         Assert.Equal("""
             apiVersion: networking.k8s.io/v1
             kind: NetworkPolicy
@@ -115,7 +116,7 @@ public sealed class PolicySuggestionTests
     [Fact]
     public void Denied_traffic_points_to_audit_mode_and_a_ClusterIP_gets_no_rule()
     {
-        var suggestion = Suggest(Direct with { Egress = Denial }, new(Web, External($"{Service.Address}"), PolicyPort.Tcp, Service.Port) { Service = Service });
+        var suggestion = Suggest(Direct with { Egress = Denial }, new(Web, External($"{Service.Address}"), PortRange.Tcp, Service.Port) { Service = Service });
 
         Assert.Empty(suggestion.Policies);
         Assert.Contains(suggestion.Notes, note => note.EndsWith("kubectl annotate namespace shop fabric.cni.dev/audit=true", StringComparison.Ordinal));

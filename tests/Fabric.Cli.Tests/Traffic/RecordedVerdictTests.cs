@@ -1,5 +1,5 @@
 using Fabric.CommandLine.Sources;
-using Fabric.Entities;
+using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.History.Tests;
 using Fabric.Messages;
@@ -30,8 +30,8 @@ public sealed class RecordedVerdictTests
             await b.AttachAsync("shop/db");
             TrafficFlow[] flows =
             [
-                new(PodOn(a), PodOn(b), PolicyPort.Tcp, 5432),
-                new(new TrafficEnd(s_external, TrafficEndKind.External), PodOn(b), PolicyPort.Tcp, 5432) { TranslatedSource = peers[1] },
+                new(PodOn(a), PodOn(b), PortRange.Tcp, 5432),
+                new(new TrafficEnd(s_external, TrafficEndKind.External), PodOn(b), PortRange.Tcp, 5432) { TranslatedSource = peers[1] },
             ];
             for (var step = 0; step < 5; step++)
             {
@@ -62,7 +62,7 @@ public sealed class RecordedVerdictTests
     private static TrafficRecord Record(WrittenNode node, TrafficFlow flow, DateTimeOffset at)
     {
         var ruling = new ServiceJudge(new PolicyJudge(node.State.Policies), node.State.Bridge.Configured).Judge(node.State.Policies.Pods["shop/db"],
-            PolicyDirection.Ingress, new PolicyConnection(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port));
+            PolicyDirection.Ingress, new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port));
         var ingress = new TrafficRuling(ruling.IsAllowed ? TrafficVerdict.Allowed : TrafficVerdict.Denied, ruling.Reason);
         return new TrafficRecord(at, at, node.Name, node.State.Ordering, flow with { Ingress = ingress }, new TrafficCounts(1));
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 

@@ -1,5 +1,6 @@
-using Fabric.Cluster.Kubernetes;
 using Fabric.Messages;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 

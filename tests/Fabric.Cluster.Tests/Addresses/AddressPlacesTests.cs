@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.Cluster.AddressPlaces;
+using Fabric.VirtualIps;
+using static Fabric.VirtualIps.AddressPlaces;
 
 namespace Fabric.Cluster.Tests;
 

@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.Cluster.ClusterAddresses;
+using Fabric.VirtualIps;
+using static Fabric.VirtualIps.ClusterAddresses;
 
 namespace Fabric.Cluster.Tests;
 

@@ -1,6 +1,6 @@
-using Fabric.Cluster.Egress;
-using Fabric.Cluster.Kubernetes;
+using Fabric.Egress.Agent;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cluster.Egress;
+using Fabric.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Messages;
-using static Fabric.Cluster.Egress.Egresses;
+using static Fabric.Egress.Agent.Egresses;
 
 namespace Fabric.Cluster.Tests;
 
@@ -40,7 +41,7 @@ public sealed class EgressesTests
         Assert.StartsWith("EgressAddress a has number 2", Set("a", taken: [new EgressNumber(1).Key]), StringComparison.Ordinal);
         Assert.Equal("vni-in-use: a network has VNI 16760834, which is reserved for egress IPs: give that network one below 16760832",
             Set("a", taken: [new EgressNumber(2).Key]));
-        Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [Vni.OfEgressAnswers]), StringComparison.Ordinal);
+        Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [EgressLayout.AnswerKey]), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,8 @@
 using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 
@@ -27,7 +29,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     /// <summary>Null: the cluster has no Node objects.</summary>
     public NodeObjects? NodeObjects { get; init; }
 
-    /// <inheritdoc cref="ClusterSettings.IgnoresExcludeLabel"/>
+    /// <inheritdoc cref="VirtualIpOptions.IgnoresExcludeLabel"/>
     public bool IgnoresExcludeLabel { get; init; }
 
     /// <summary>As each node sees the store.</summary>
@@ -48,8 +50,9 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public void Start(int number)
     {
         Stores.Add(new UnsureStore(_store));
-        var node = new TestNode(Stores[^1], time, number, Settings with { IgnoresExcludeLabel = IgnoresExcludeLabel })
+        var node = new TestNode(Stores[^1], time, number, Settings)
         {
+            IgnoresExcludeLabel = IgnoresExcludeLabel,
             Objects = NodeObjects,
             Networks = follow is null ? Objects.Follow : () => follow(this),
             Addresses = FollowAddresses is null ? null : term => FollowAddresses(this, term),

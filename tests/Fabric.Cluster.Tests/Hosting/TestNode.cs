@@ -2,6 +2,7 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 
@@ -45,6 +46,8 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     /// <summary>Null outside Kubernetes.</summary>
     public Func<SingletonTerm, IAddressObjects>? Addresses { get; init; }
 
+    public bool IgnoresExcludeLabel { get; init; }
+
     /// <summary>Null: nobody chooses who runs the singletons.</summary>
     public SingletonPlacement? Placement { get; init; }
 
@@ -66,7 +69,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
         var record = await Lease.AcquireAsync(_life.Token);
         var self = new SingletonLeaseRecord(Name, record.Uid, record.Incarnation);
         SingletonControllerFactory[] controllers =
-            [term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term))];
+            [term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term), IgnoresExcludeLabel)];
         _host = new SingletonHost(store, settings, self, () => Actors, time, Reports.Add, controllers,
             Objects is null ? null : () => Objects, Placement, Heard);
         await Task.WhenAll(

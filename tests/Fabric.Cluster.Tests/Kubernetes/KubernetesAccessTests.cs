@@ -1,4 +1,3 @@
-using Fabric.Contracts;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 

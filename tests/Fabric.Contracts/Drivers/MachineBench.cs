@@ -1,5 +1,6 @@
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Contracts;
 

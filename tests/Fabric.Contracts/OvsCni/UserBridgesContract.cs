@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using Fabric.Compatibility.Agent;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Contracts;
 

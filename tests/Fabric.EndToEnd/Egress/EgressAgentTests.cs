@@ -1,4 +1,4 @@
-using Fabric.Cluster.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;

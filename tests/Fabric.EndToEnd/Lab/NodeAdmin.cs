@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.EndToEnd;
 
@@ -23,7 +24,7 @@ internal static class NodeAdmin
     public static async Task<PoliciesAnswer> PoliciesAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Policies), AdminJson.Default.PoliciesAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies), PolicyAnswerJson.Default.PoliciesAnswer)!;
     }
 
     public static async Task<NetworksAnswer> NetworksAsync(EndToEndNode asked)

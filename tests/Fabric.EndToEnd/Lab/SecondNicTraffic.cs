@@ -1,6 +1,7 @@
 using System.Net;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.EndToEnd;
 

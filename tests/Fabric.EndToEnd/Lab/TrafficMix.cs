@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Fabric.History;
+using Fabric.FlowRecords;
 using Fabric.Lab;
 using Fabric.Messages;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.EndToEnd;
 

@@ -1,3 +1,5 @@
+using Fabric.Bgp.Agent;
+using Fabric.Egress.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Routing;
@@ -80,7 +82,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
         }
         finally
         {
-            await lab.Api.DeleteAsync(Cluster.Egress.EgressAddressObject.Resource, null, "all", null, default);
+            await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "all", null, default);
         }
         AwaitAdvertisers(99, []);
     });
@@ -217,7 +219,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
         }
         finally
         {
-            await lab.Api.DeleteAsync(Node.Bgp.Objects.BgpAdvertisementObject.Resource, null, "other", null, default);
+            await lab.Api.DeleteAsync(BgpAdvertisementObject.Resource, null, "other", null, default);
         }
 
         Assert.Equal(starts, Starts());
@@ -230,7 +232,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
             """);
 
         Task AwaitReadyAsync(string status, string message) => LabWait.UntilAsync(async () =>
-            (await lab.Api.GetAsync(Node.Bgp.Objects.BgpAdvertisementObject.Resource, null, "other", default)).Status?.Conditions is [var ready]
+            (await lab.Api.GetAsync(BgpAdvertisementObject.Resource, null, "other", default)).Status?.Conditions is [var ready]
             && ready.Status == status && ready.Message!.StartsWith(message, StringComparison.Ordinal), $"Ready is {status}", Long);
     });
 
@@ -259,7 +261,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
         }
         finally
         {
-            await lab.Api.DeleteAsync(Node.Bgp.Objects.BgpPeerObject.Resource, null, "silent", null, default);
+            await lab.Api.DeleteAsync(BgpPeerObject.Resource, null, "silent", null, default);
         }
         Assert.DoesNotMatch("ERROR|No such command|can't send message", lab.SpeakerOf(lab.First).Log);
     });

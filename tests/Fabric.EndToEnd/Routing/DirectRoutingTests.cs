@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Fabric.Egress.Agent;
 using Fabric.Lab;
 using Fabric.Policy;
 using Fabric.Routing;
@@ -110,7 +111,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
         }
         finally
         {
-            await lab.Api.DeleteAsync(Cluster.Egress.EgressAddressObject.Resource, null, "all", null, default);
+            await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "all", null, default);
         }
         await AwaitAnswerAsync(Own.Namespace, Client4, ServerPort, $"client {lab.First.Lab.Address}");
     });

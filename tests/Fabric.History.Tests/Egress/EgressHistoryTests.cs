@@ -1,3 +1,4 @@
+using Fabric.Egress;
 using Fabric.Messages;
 
 namespace Fabric.History.Tests;

@@ -1,6 +1,6 @@
 using System.Text;
-using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.History.Tests;
 
@@ -60,7 +60,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         Assert.Equal("Pod default/web changed: 1 peer", answer.Cause!.Links[0].Text);
         Assert.Equal(labelled.SequenceNr, answer.Cause.Links[0].SequenceNr);
         Assert.Equal("NetworkPolicy default/db, ingress[0] allows tcp/5432, but only pods app=web in namespace default", answer.Policy!.Closest[0]);
-        Assert.Contains("give the client what NetworkPolicy default/db, ingress[0] asks for", answer.Policy.Remedy, StringComparison.Ordinal);
+        Assert.Contains("give the client what NetworkPolicy default/db, ingress[0] asks for", answer.Policy!.Remedy, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -54,10 +53,10 @@ public sealed class PolicyJudgeTests
     [InlineData("10.1.2.3", "udp/53", PolicyOutcome.NoRule)]
     public void Egress_is_judged_by_the_other_sides_address_and_port(string target, string service, PolicyOutcome outcome)
     {
-        var port = PolicyPort.Parse(service);
+        var port = PortRange.Parse(service);
 
         var ruling = new PolicyJudge(s_state).Judge(s_state.Pods["default/client"], PolicyDirection.Egress,
-            new PolicyConnection(IpAddress.Parse("10.244.1.20"), IpAddress.Parse(target), port.Protocol, port.First));
+            new ConnectionTuple(IpAddress.Parse("10.244.1.20"), IpAddress.Parse(target), port.Protocol, port.First));
 
         Assert.Equal(outcome, ruling.Outcome);
     }
@@ -89,7 +88,7 @@ public sealed class PolicyJudgeTests
         var service = PolicyPeer.Parse("10.96.0.10/32 udp/5000");
         var state = s_state.Apply(2, new PoliciesChanged("a Service", [], [], [new PeerSetChanged(ServiceSets.Outside, [service], []),
             new PeerSetChanged(ServiceSets.EndpointsOf(service), [.. endpoints.Split(", ").Select(e => PolicyPeer.Parse(e))], [])], [], [], []));
-        var connection = new PolicyConnection(IpAddress.Parse("10.244.1.20"), service.Block.Network, PolicyPort.Udp, 5000);
+        var connection = new ConnectionTuple(IpAddress.Parse("10.244.1.20"), service.Block.Network, PortRange.Udp, 5000);
         var judge = new ServiceJudge(new PolicyJudge(state), node.Length == 0 ? [] : [IpAddress.Parse(node)]);
 
         var ruling = judge.Judge(state.Pods["default/client"], PolicyDirection.Egress, connection);
@@ -101,8 +100,8 @@ public sealed class PolicyJudgeTests
 
     private static PolicyRuling Ingress(string pod, string source, string service)
     {
-        var port = PolicyPort.Parse(service);
+        var port = PortRange.Parse(service);
         return new PolicyJudge(s_state).Judge(s_state.Pods[pod], PolicyDirection.Ingress,
-            new PolicyConnection(IpAddress.Parse(source), IpAddress.Parse("10.244.1.12"), port.Protocol, port.First));
+            new ConnectionTuple(IpAddress.Parse(source), IpAddress.Parse("10.244.1.12"), port.Protocol, port.First));
     }
 }

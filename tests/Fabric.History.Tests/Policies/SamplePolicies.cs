@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.History.Tests;
 
@@ -46,7 +47,7 @@ internal static class SamplePolicies
         [],
         [
             new PodPolicies("default", "db", null, false, true, false,
-                [new AppliedRule(1), new AppliedRule(2), new AppliedRule(3), new AppliedRule(4), new AppliedRule(8, PolicyPort.Parse("tcp/8080"))])
+                [new AppliedRule(1), new AppliedRule(2), new AppliedRule(3), new AppliedRule(4), new AppliedRule(8, PortRange.Parse("tcp/8080"))])
                 { IngressPolicies = [Db] },
             new PodPolicies("default", "client", null, false, false, true, [new AppliedRule(5), new AppliedRule(6)]) { EgressPolicies = [Client, Shut] },
             new PodPolicies("default", "cache", null, false, false, false, [new AppliedRule(7)]),
@@ -56,7 +57,7 @@ internal static class SamplePolicies
 
     public static PolicyRule Rule(uint id, PolicyRef policy, string part, PolicyTier tier, int order, PolicyAction action, ImmutableArray<string>? peers,
         string[]? ports) => new(
-        id, policy, part, PolicyDirection.Ingress, tier, order, action, null, peers, ports is null ? null : [.. ports.Select(p => PolicyPort.Parse(p))]);
+        id, policy, part, PolicyDirection.Ingress, tier, order, action, null, peers, ports is null ? null : [.. ports.Select(p => PortRange.Parse(p))]);
 
     public static PeerSetChanged Set(string name, params string[] members) => new(name, [.. members.Select(m => PolicyPeer.Parse(m))], []);
 }

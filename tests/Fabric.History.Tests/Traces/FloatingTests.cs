@@ -1,5 +1,6 @@
-using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.Services;
+using Fabric.VirtualIps;
 
 namespace Fabric.History.Tests;
 
@@ -23,7 +24,7 @@ public sealed class FloatingTests : IAsyncLifetime
         await _b.OpenTunnelAsync(_a);
         await _a.AttachAsync("default/web");
         await _b.AttachAsync("default/db");
-        var shop = new ServiceFrontend(1, "default", "shop", "", PolicyPort.Tcp, 80,
+        var shop = new ServiceFrontend(1, "default", "shop", "", PortRange.Tcp, 80,
             [ServiceAddress.Parse("10.96.0.10"), new ServiceAddress(s_address, ServiceAddressKind.LoadBalancer)], 0,
             [ServiceEndpoint.Parse("10.244.1.11:80 local"), ServiceEndpoint.Parse("10.244.2.11:80")]);
         await _a.ServeAsync(shop);
@@ -116,7 +117,7 @@ public sealed class FloatingTests : IAsyncLifetime
         var at = _clock.Next();
         foreach (var hearer in new[] { _a, _b })
         {
-            await hearer.HearAsync(FollowedStreams.AddressPlaces, AddressPlaces.Id("fabric"),
+            await hearer.HearAsync(VirtualIpStreams.AddressPlaces, AddressPlaces.Id("fabric"),
                 new AddressPlaceEvent.AddressesPlaced([new PlacedAddress(s_address, node)], reason, at));
         }
         if (_placed == default)
@@ -126,6 +127,6 @@ public sealed class FloatingTests : IAsyncLifetime
     private async Task HearAsync(ClusterAddressEvent e)
     {
         foreach (var hearer in new[] { _a, _b })
-            await hearer.HearAsync(FollowedStreams.Addresses, ClusterAddresses.Id("fabric"), e);
+            await hearer.HearAsync(VirtualIpStreams.Addresses, ClusterAddresses.Id("fabric"), e);
     }
 }

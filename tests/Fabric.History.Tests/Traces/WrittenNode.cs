@@ -1,8 +1,11 @@
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Egress;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.History.Tests;
 
@@ -139,7 +142,7 @@ internal sealed class WrittenNode : IAsyncDisposable
             WallTime = at, Manifest = ServiceEvents.Catalog.ManifestOf(change), Correlation = CorrelationId.None, Crc32C = 0,
             Payload = ServiceEvents.Catalog.Encode(change),
         }.Sealed();
-        await using var journal = SqliteNodeJournal.Open(System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path)!, ServiceHistory.FileName));
+        await using var journal = SqliteNodeJournal.Open(System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path)!, ServiceHistory.Name));
         Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(envelope.Stream, 0, [envelope], Durability.Process, []), default));
     }
 

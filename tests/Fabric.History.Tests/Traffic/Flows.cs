@@ -1,4 +1,6 @@
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.History.Tests.Traffic;
 
@@ -11,7 +13,7 @@ internal static class Flows
 
     public static readonly TrafficEnd Web = Pod("web-1", "10.244.1.5", A), Db = Pod("db-0", "10.244.2.7", B);
 
-    public static readonly TrafficFlow Direct = new(Web, Db, PolicyPort.Tcp, 5432);
+    public static readonly TrafficFlow Direct = new(Web, Db, PortRange.Tcp, 5432);
 
     public static readonly TrafficService Service = new("shop/db", IpAddress.Parse("10.96.0.9"), 80);
 

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.History.Tests.Traffic;

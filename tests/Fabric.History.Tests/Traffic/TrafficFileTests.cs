@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.FlowRecords;
 using Fabric.Messages;
 using static Fabric.History.Tests.Traffic.Flows;
 
@@ -95,7 +96,7 @@ public sealed class TrafficFileTests : IDisposable
         Assert.Equal(Direct with
         {
             Target = External("192.0.2.1"), Network = new NetworkName("blue"), Service = Service, Egress = Denial,
-            TranslatedSource = IpAddress.Parse("10.244.1.1"), EgressIp = IpAddress.Parse("192.0.2.9"),
+            TranslatedSource = IpAddress.Parse("10.244.1.1"), OutboundSource = IpAddress.Parse("192.0.2.9"),
         }, System.Text.Json.JsonSerializer.Deserialize(Stored, StoredTrafficJson.Default.TrafficFlow));
     }
 

@@ -1,4 +1,6 @@
+using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.History.Tests.Traffic;

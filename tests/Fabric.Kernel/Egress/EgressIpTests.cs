@@ -24,7 +24,7 @@ public sealed class EgressIpTests(KernelLab lab)
                 await Expect.AnswerAsync($"outside {node.Ip(v6)}", lab.ClientOn(node).Namespace, Addresses.Outside(v6), KernelLab.Port);
             }
         }
-        var flows = (await TrafficMix.RecordsAsync(lab.Nodes)).Select(record => record.Flow).Where(flow => flow.EgressIp is not null);
-        Assert.Equal([$"app=server {V4}", $"app=server {V6}"], flows.Select(flow => $"{flow.Source.Labels} {flow.EgressIp}").Distinct().Order(StringComparer.Ordinal));
+        var flows = (await TrafficMix.RecordsAsync(lab.Nodes)).Select(record => record.Flow).Where(flow => flow.OutboundSource is not null);
+        Assert.Equal([$"app=server {V4}", $"app=server {V6}"], flows.Select(flow => $"{flow.Source.Labels} {flow.OutboundSource}").Distinct().Order(StringComparer.Ordinal));
     });
 }

@@ -1,7 +1,10 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Egress;
 using Fabric.Encryption;
+using Fabric.Services;
+using Fabric.VirtualIps;
 
 namespace Fabric.Messages.Tests;
 

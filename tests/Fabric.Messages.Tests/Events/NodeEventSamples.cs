@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Bgp;
+using Fabric.Egress;
 using Fabric.Encryption;
+using Fabric.Policy;
 using Fabric.Routing;
 
 namespace Fabric.Messages.Tests;

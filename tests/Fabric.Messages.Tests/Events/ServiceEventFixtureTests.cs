@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
+using Fabric.Services;
 
 namespace Fabric.Messages.Tests;
 
@@ -10,7 +11,7 @@ public sealed class ServiceEventFixtureTests
     private static readonly ServicesChanged Sample = new(
         "EndpointSlice shop/web-5xq2r changed; Service shop/db is gone",
         [
-            new(7, "shop", "web", "http", PolicyPort.Tcp, 80,
+            new(7, "shop", "web", "http", PortRange.Tcp, 80,
                 [
                     new(IpAddress.Parse("10.96.0.10")), new(IpAddress.Parse("192.0.2.7"), ServiceAddressKind.External),
                     new(IpAddress.Parse("192.0.2.8"), ServiceAddressKind.LoadBalancer),
@@ -26,7 +27,7 @@ public sealed class ServiceEventFixtureTests
                 SourceRanges = [Cidr.Parse("198.51.100.0/24")],
                 HealthCheckNodePort = 32000,
             },
-            new(8, "shop", "dns", "", PolicyPort.Udp, 53, [new(IpAddress.Parse("fd00:96::a"))], 0, []),
+            new(8, "shop", "dns", "", PortRange.Udp, 53, [new(IpAddress.Parse("fd00:96::a"))], 0, []),
         ],
         [4],
         [new(5, [new(IpAddress.Parse("fd00::5"), 53, EndpointUse.Local)], [new(IpAddress.Parse("fd00::6"), 53)])])

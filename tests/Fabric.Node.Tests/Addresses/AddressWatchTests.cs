@@ -1,5 +1,5 @@
-using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Node.Tests.Addresses;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath;
@@ -9,7 +8,8 @@ using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Addresses;

@@ -1,7 +1,7 @@
 using Fabric.Cluster.Tests;
 using Fabric.Datapath;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Addresses;

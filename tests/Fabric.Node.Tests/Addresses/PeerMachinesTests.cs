@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Cluster.Tests;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Addresses;
 

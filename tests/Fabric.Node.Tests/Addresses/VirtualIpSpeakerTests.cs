@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Addresses;
 

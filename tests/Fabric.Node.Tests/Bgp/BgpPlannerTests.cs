@@ -1,8 +1,7 @@
-using Fabric.Cluster;
+using Fabric.Bgp.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Bgp;
-using Fabric.Node.Bgp.Frr;
+using Fabric.VirtualIps;
 
 namespace Fabric.Node.Tests.Bgp;
 

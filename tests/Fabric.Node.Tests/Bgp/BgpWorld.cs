@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Agent.Options;
-using Fabric.Cluster;
-using Fabric.Entities;
+using Fabric.Bgp.Agent;
+using Fabric.Egress;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Bgp;
-using Fabric.Node.Bgp.Objects;
 using Fabric.Node.Tests.Kubernetes;
+using Fabric.VirtualIps;
 
 namespace Fabric.Node.Tests.Bgp;
 
@@ -24,7 +23,7 @@ internal sealed class BgpWorld
 
     public NodeObject Node { get; set; } = new(new ObjectMeta("node-a"));
 
-    public NodeOptions Options { get; set; } = SampleOptions.Parameters("node-a").Options with { Bgp = new BgpOptions(BgpSpeakerKind.Frr, "/frr", 179) };
+    public NodeOptions Options { get; set; } = SampleOptions.Parameters("node-a").Options.With(new BgpOptions(BgpSpeakerKind.Frr, "/frr", 179));
 
     public ClusterAddresses.State? Pools { get; set; }
 

@@ -1,4 +1,4 @@
-using Fabric.Node.Bgp.Frr;
+using Fabric.Bgp.Agent;
 
 namespace Fabric.Node.Tests.Bgp;
 

@@ -1,10 +1,8 @@
 using System.Net.Sockets;
-using Fabric.Agent.Options;
+using Fabric.Bgp;
+using Fabric.Bgp.Agent;
 using Fabric.Lab;
 using Fabric.Linux;
-using Fabric.Messages;
-using Fabric.Node.Bgp;
-using Fabric.Node.Bgp.Frr;
 
 namespace Fabric.Node.Tests.Bgp;
 
@@ -131,7 +129,7 @@ public sealed class SpeakerTests : IDisposable
             protocol kernel { learn; scan time 1; kernel table 179; ipv4 { table fabric4; import all; }; }
             protocol bgp { local as 65001; neighbor 10.90.0.254 as 64512; connect delay time 1; ipv4 { table fabric4; import none; export all; }; }
             """));
-        _world.Options = _world.Options with { Bgp = new BgpOptions(BgpSpeakerKind.Kernel, "", 179) };
+        _world.Options = _world.Options.With(new BgpOptions(BgpSpeakerKind.Kernel, "", 179));
         using var inside = NetworkNamespace.Open(_node.NetnsPath);
 
         foreach (var endpointAt in (string?[])["node-b", null])

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.Flannel;
 
 namespace Fabric.Node.Tests.Compatibility;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.Node.Tests.Compatibility;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Cluster;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
-using Fabric.Node.Compatibility.Ovn4nfv;
 
 namespace Fabric.Node.Tests.Compatibility;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Cluster.Tests;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
-using Fabric.Node.Compatibility.KVSwitch;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.Compatibility;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Options;
+using Fabric.Compatibility.Agent;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.KVSwitch;
 
 namespace Fabric.Node.Tests.Compatibility;
 

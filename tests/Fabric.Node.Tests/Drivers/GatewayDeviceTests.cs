@@ -1,11 +1,11 @@
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Services;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests;
 
@@ -138,7 +138,7 @@ public sealed class GatewayDeviceTests : IDisposable
     public void Routes_and_rules_of_Services_come_back_and_go_with_them_as_do_datagrams_that_went_there()
     {
         var setup = new ServiceHostSetup(
-            false, [new(PolicyPort.Udp, null, 30053, IpAddress.Parse("169.254.1.64"), 32_769)], [Cidr.Parse("10.96.0.0/12")], [], 0);
+            false, [new(PortRange.Udp, null, 30053, IpAddress.Parse("169.254.1.64"), 32_769)], [Cidr.Parse("10.96.0.0/12")], [], 0);
         var services = s_request with { ServiceCidrs = setup.ServiceCidrs, Features = [setup] };
         // The kernel tracks connections as soon as a rule needs it.
         Configure();

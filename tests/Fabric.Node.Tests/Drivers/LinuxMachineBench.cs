@@ -3,6 +3,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests;
 

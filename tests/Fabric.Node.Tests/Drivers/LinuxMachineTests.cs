@@ -10,6 +10,7 @@ using Fabric.Messages;
 using Fabric.Node.Install;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.TestSetup;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests;

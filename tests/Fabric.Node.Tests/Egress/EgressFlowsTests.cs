@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Reconcile;
+using Fabric.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -111,7 +112,7 @@ public sealed class EgressFlowsTests
         plan.For(State);
 
         Assert.Equal(expected.Keys, plan.For(without).Keys);
-        Assert.DoesNotContain(expected.Values.SelectMany(f => f), f => f.Flow.Table == (byte)PipelineTable.EgressAddress);
+        Assert.DoesNotContain(expected.Values.SelectMany(f => f), f => f.Flow.Table == (byte)EgressLayout.AddressTable);
     }
 
     /// <summary>Whatever changed before, the flows are those of the state alone.</summary>

@@ -1,4 +1,4 @@
-using Fabric.Entities;
+using Fabric.Egress;
 using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Egress;

@@ -5,11 +5,12 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
+using Fabric.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Egress;
 using Fabric.Node.Tests.Kubernetes;
 using Fabric.Policy;
 

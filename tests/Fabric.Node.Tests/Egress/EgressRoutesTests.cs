@@ -1,4 +1,4 @@
-using Fabric.Datapath.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 using Fabric.Messages;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Fabric.Datapath.Egress;
-using Fabric.Entities;
+using Fabric.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
@@ -71,7 +71,7 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         await lab.Node1.ChangeAsync(await LearnedAsync(), []);
 
         async Task<List<Flow>> LearnedAsync() =>
-            [.. (await stale.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect })).Where(EgressRedirects.IsLearned)];
+            [.. (await stale.DumpFlowsAsync(new FlowFilter { Table = (byte)EgressLayout.RedirectTable })).Where(EgressRedirects.IsLearned)];
     }
 
     [SkippableFact]
@@ -89,7 +89,7 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
 
             lab.Node1.Ovs.Appctl("ofproto/trace", PipelineNode.Bridge, "in_port=1,tun_id=0xffc000,tun_ipv6_src=fd00:30::2,"
                 + "tun_ipv6_dst=fd00:30::1,dl_type=0x88b5,dl_src=0a:fa:b0:e0:00:07,dl_dst=0a:fa:b0:00:86:dd", "-generate");
-            var learned = Assert.Single(await connection.DumpFlowsAsync(new FlowFilter { Table = (byte)PipelineTable.EgressRedirect }),
+            var learned = Assert.Single(await connection.DumpFlowsAsync(new FlowFilter { Table = (byte)EgressLayout.RedirectTable }),
                 flow => flow.Match.ToString() == "ipv6,reg10=0x7/0xfff");
             await lab.Node1.ChangeAsync([learned], []);
             Assert.Equal("set_field:0x4000/0x4000->reg0,set_field:fd00:30::1->tun_ipv6_src,set_field:fd00:30::2->tun_ipv6_dst", learned.Actions.ToString());

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using Fabric.Datapath.Egress;
-using Fabric.Entities;
+using Fabric.Egress;
+using Fabric.Egress.Agent;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -67,7 +67,7 @@ internal sealed class Egresses(PipelineLab lab)
             """);
         node.SetNodeRules(spec => spec with
         {
-            EgressMac = new MacAddress(VirtualMac.OfEgress(Number).Bits & ~0xfffUL).ToString(),
+            EgressMac = new MacAddress(EgressLayout.MacOf(Number).Bits & ~0xfffUL).ToString(),
             Egress = isHolder ? [new NodeEgress(Number.Value, IPAddress.Parse(Address4)), new NodeEgress(Number.Value, IPAddress.Parse(Address6))] : [],
         }, true, IPAddress.Parse(lab.Node1.Address), IPAddress.Parse(lab.Node2.Address));
     }

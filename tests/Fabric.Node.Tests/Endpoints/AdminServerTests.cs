@@ -10,6 +10,7 @@ using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Node.Tests;
 
@@ -139,9 +140,9 @@ public sealed class AdminServerTests
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
 
-        var known = KnownPlaces.Parse(await client.GetByteArrayAsync(AdminPaths.AddressPlaces + "?after=6"));
-        var same = KnownPlaces.Parse(await client.GetByteArrayAsync(AdminPaths.AddressPlaces + "?after=7"));
-        using var wrong = await client.GetAsync(AdminPaths.AddressPlaces + "?after=-1");
+        var known = KnownPlaces.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressPlaces + "?after=6"));
+        var same = KnownPlaces.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressPlaces + "?after=7"));
+        using var wrong = await client.GetAsync(VirtualIpPaths.AddressPlaces + "?after=-1");
 
         Assert.Equal((7, new NodeName("node-a")), (known.SequenceNr, known.State!.Places[IpAddress.Parse("192.0.2.65")].Node));
         Assert.Equal(new KnownPlaces(7, null), same);

@@ -3,10 +3,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Fabric.Agent.Endpoints;
 using Fabric.Contracts;
-using Fabric.Entities;
-using Fabric.History;
-using Fabric.Messages;
-using Fabric.Node.Policies;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests;
 

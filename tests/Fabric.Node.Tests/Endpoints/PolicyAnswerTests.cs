@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests;
 
@@ -10,7 +11,7 @@ namespace Fabric.Node.Tests;
 public sealed class PolicyAnswerTests
 {
     private static readonly PolicyRule Rule = new(7, new PolicyRef("NetworkPolicy", "default", "web"), "ingress[0]", PolicyDirection.Ingress,
-        PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, ["pods app=db"], [new PolicyPort(PolicyPort.Tcp, 80)]);
+        PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, ["pods app=db"], [new PortRange(PortRange.Tcp, 80)]);
 
     [Fact]
     public async Task Policies_are_told_as_they_are_and_as_they_were()
@@ -42,7 +43,7 @@ public sealed class PolicyAnswerTests
     {
         await using var admin = await RunningAdmin.StartAsync(tellsJournal: true);
         using var client = AdminClient.Connect(admin.SocketPath);
-        using var response = await client.GetAsync($"{AdminPaths.Policies}?at=soon");
+        using var response = await client.GetAsync($"{PolicyPaths.Policies}?at=soon");
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
         var error = JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), AdminJson.Default.AdminError)!;
         Assert.Equal(("at", "soon"), (error.Parameter, error.Value));
@@ -59,7 +60,7 @@ public sealed class PolicyAnswerTests
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
-        using var response = await client.PostAsync(AdminPaths.TestPolicies + query, new StringContent(body));
+        using var response = await client.PostAsync(PolicyPaths.TestPolicies + query, new StringContent(body));
 
         var error = JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), AdminJson.Default.AdminError)!;
         Assert.Equal((HttpStatusCode.BadRequest, parameter), (response.StatusCode, error.Parameter));
@@ -76,5 +77,5 @@ public sealed class PolicyAnswerTests
     }
 
     private static async Task<PoliciesAnswer> GetAsync(HttpClient client, string query) =>
-        JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Policies + query), AdminJson.Default.PoliciesAnswer)!;
+        JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies + query), PolicyAnswerJson.Default.PoliciesAnswer)!;
 }

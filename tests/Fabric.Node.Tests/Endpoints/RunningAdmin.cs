@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
 using Fabric.Agent.Endpoints;
-using Fabric.Node.Addresses;
-using Fabric.Node.Policies;
-using Fabric.Node.Services;
+using Fabric.Policy.Agent;
+using Fabric.Services.Agent;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests;
 

@@ -9,6 +9,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.VirtualIps;
 using OfPort = Fabric.Messages.OfPort;
 
 namespace Fabric.Node.Tests;

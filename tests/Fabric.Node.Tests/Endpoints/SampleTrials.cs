@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests;
 

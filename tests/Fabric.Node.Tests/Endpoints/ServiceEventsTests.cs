@@ -2,10 +2,10 @@ using System.Net;
 using System.Text.Json;
 using Fabric.Agent.Endpoints;
 using Fabric.Contracts;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Services;
 using Fabric.Node.Tests.Services;
+using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests;
 

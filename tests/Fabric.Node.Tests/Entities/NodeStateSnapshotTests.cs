@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests;
 

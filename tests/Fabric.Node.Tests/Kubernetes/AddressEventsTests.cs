@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Kubernetes;
 

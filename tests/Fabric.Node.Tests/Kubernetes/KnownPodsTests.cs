@@ -2,6 +2,7 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -39,7 +40,7 @@ public sealed class KnownPodsTests
     [InlineData("Running", 0L, false)]
     public void A_pod_has_its_address_until_its_containers_have_ended(string phase, long? graceSeconds, bool hasAddress)
     {
-        var pod = PolicyPodReader.Read(new PodObject(
+        var pod = PodInfoReader.Read(new PodObject(
             new ObjectMeta("p", "shop", DeletionTimestamp: graceSeconds is null ? null : DateTimeOffset.UnixEpoch, DeletionGracePeriodSeconds: graceSeconds),
             new PodSpec("node-a"), new PodStatus(phase, "10.244.1.5")));
         Assert.Equal(hasAddress, !pod.Addresses.IsEmpty);

@@ -1,6 +1,5 @@
-using Fabric.Agent.Options;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Node.Tests.OvsCni;
 

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
-using Fabric.Agent.Options;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Node.Tests.OvsCni;
 

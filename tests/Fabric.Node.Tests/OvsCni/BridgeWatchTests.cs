@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
 using Fabric.Actors;
-using Fabric.Agent.Options;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.OvsCni;

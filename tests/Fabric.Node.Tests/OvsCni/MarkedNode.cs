@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Tests.Kubernetes;
 
 namespace Fabric.Node.Tests.OvsCni;

@@ -1,8 +1,8 @@
 using System.Text;
 using Fabric.Agent.CniSpec;
+using Fabric.Compatibility.Agent;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Node.Tests.OvsCni;
 

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Fabric.Actors;
+using Fabric.Compatibility.Agent;
 using Fabric.Contracts;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Node.Tests.OvsCni;
 

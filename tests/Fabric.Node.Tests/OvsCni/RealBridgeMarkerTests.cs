@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Agent.Options;
+using Fabric.Compatibility.Agent;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 using Fabric.Node.Tests.Kubernetes;
 using static Fabric.Node.Tests.Kubernetes.RealKubernetesTests;
 

@@ -1,4 +1,5 @@
 using Fabric.Actors;
+using Fabric.Compatibility.Agent;
 using Fabric.Entities;
 using Fabric.Messages;
 using static Fabric.Entities.Port;

@@ -1,4 +1,5 @@
 using Fabric.Entities;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -7,7 +8,7 @@ public sealed class CookieTests
     [Theory]
     [InlineData(FlowKind.Bridge, 0UL, 0xf000_0000_0000_0000UL)]
     [InlineData(FlowKind.Pod, 0x1234UL, 0xf300_0000_0000_1234UL)]
-    [InlineData(FlowKind.Policy, Cookie.MaxCauseSet, 0xf500_ffff_ffff_ffffUL)]
+    [InlineData(PolicyFeature.FlowKind, Cookie.MaxCauseSet, 0xf500_ffff_ffff_ffffUL)]
     public void A_cookie_holds_mark_kind_and_cause_set(FlowKind kind, ulong causeSet, ulong value)
     {
         var cookie = new Cookie(kind, causeSet);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -100,9 +101,9 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
             Assert.StartsWith(sees.Split(' ')[0], await LabTraffic.AskAsync(node, "127.0.0.1", Port), StringComparison.Ordinal);
         }
         using var server = LabTraffic.ServeDatagrams(lab.Pod2A.Namespace, IPAddress.Any, 7053, "2A");
-        await _services.ServeAsync(Frontend(false, (lab.Pod2A.V4, 7053)) with { Protocol = PolicyPort.Udp, NodePort = Port });
+        await _services.ServeAsync(Frontend(false, (lab.Pod2A.V4, 7053)) with { Protocol = PortRange.Udp, NodePort = Port });
         Assert.Equal($"2A {lab.Node1.Identity(false)}", await LabTraffic.AskDatagramAsync(node, "127.0.0.1", Port, bytes: 4000));
-        await _services.ServeAsync(Frontend(false) with { Protocol = PolicyPort.Udp, NodePort = Port });
+        await _services.ServeAsync(Frontend(false) with { Protocol = PortRange.Udp, NodePort = Port });
         Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(node, "127.0.0.1", Port));
     }
 
@@ -155,7 +156,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
     public async Task Without_endpoints_everybody_is_refused_at_once(bool v6)
     {
         NeedsLab();
-        await _services.ServeAsync(Frontend(v6), Frontend(v6) with { Id = 70_000, Protocol = PolicyPort.Udp });
+        await _services.ServeAsync(Frontend(v6), Frontend(v6) with { Id = 70_000, Protocol = PortRange.Udp });
         foreach (var (client, address, port) in new[]
         {
             (lab.Node1.Namespace, ClusterIp(v6), 80), (lab.Node1.Namespace, Node(v6), NodePort), (lab.Outside, Node(v6), NodePort),
@@ -181,7 +182,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
         using var far = LabTraffic.ServeDatagrams(lab.Pod2A.Namespace, any, 7053, "2A");
         foreach (var (pod, name) in new[] { (lab.Pod1A, "1A"), (lab.Pod2A, "2A") })
         {
-            await _services.ServeAsync(Frontend(v6, (pod.Address(v6), 7053)) with { Protocol = PolicyPort.Udp });
+            await _services.ServeAsync(Frontend(v6, (pod.Address(v6), 7053)) with { Protocol = PortRange.Udp });
             Assert.Equal($"{name} {lab.Node1.Identity(v6)}", await LabTraffic.AskDatagramAsync(lab.Node1.Namespace, ClusterIp(v6), 80));
             Assert.Equal($"{name} {lab.Node1.Identity(v6)}", await LabTraffic.AskDatagramAsync(lab.Node1.Namespace, Node(v6), NodePort));
             Assert.StartsWith($"{name} ", await LabTraffic.AskDatagramAsync(lab.Outside, Node(v6), NodePort), StringComparison.Ordinal);
@@ -239,7 +240,7 @@ public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<Pip
 
     private static string ClusterIp(bool v6) => v6 ? "fd00:10:96::99" : "10.96.0.99";
 
-    private ServiceFrontend Frontend(bool v6, params (string Address, int Port)[] endpoints) => new(1, "shop", "web", "", PolicyPort.Tcp, 80,
+    private ServiceFrontend Frontend(bool v6, params (string Address, int Port)[] endpoints) => new(1, "shop", "web", "", PortRange.Tcp, 80,
         [new ServiceAddress(IpAddress.Parse(ClusterIp(v6)))], NodePort,
         [
             .. endpoints.Select(e => new ServiceEndpoint(IpAddress.Parse(e.Address), (ushort)e.Port,

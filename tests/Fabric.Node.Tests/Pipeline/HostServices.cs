@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Pipeline;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Scratch;
@@ -44,7 +43,7 @@ public sealed class ManyServicesTests
         }
     }
 
-    private static ServiceFrontend Frontend(int id) => new((uint)id, "shop", string.Create(CultureInfo.InvariantCulture, $"s{id}"), "", PolicyPort.Tcp, 80,
+    private static ServiceFrontend Frontend(int id) => new((uint)id, "shop", string.Create(CultureInfo.InvariantCulture, $"s{id}"), "", PortRange.Tcp, 80,
         [new ServiceAddress(Cidr.Parse("10.96.0.0/12").At((UInt128)id))], 0,
         [.. Enumerable.Range(0, Endpoints).Select(i => new ServiceEndpoint(Cidr.Parse("10.240.0.0/12").At((UInt128)(id * Endpoints + i)), 8080))]);
 }

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -82,6 +83,6 @@ public sealed class MidStreamFlowsTests
     }
 
     private static bool Passes(FlowTables tables, IpAddress from, int fromPort, IpAddress to, int toPort, ushort flags = 0x10) =>
-        PacketTrace.Run(tables, Packet.From(Match.Any.Ip().InPort(1).NwProto(PolicyPort.Tcp)).With(OxmField.IpSrc, from.Bits).With(OxmField.IpDst, to.Bits)
+        PacketTrace.Run(tables, Packet.From(Match.Any.Ip().InPort(1).NwProto(PortRange.Tcp)).With(OxmField.IpSrc, from.Bits).With(OxmField.IpDst, to.Bits)
             .With(OxmField.TcpSrc, (uint)fromPort).With(OxmField.TcpDst, (uint)toPort).With(OxmField.TcpFlags, flags)).Verdict is TraceVerdict.Sent;
 }

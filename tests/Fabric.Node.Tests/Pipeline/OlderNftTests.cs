@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Net;
-using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Policies;
-using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Pipeline;
 

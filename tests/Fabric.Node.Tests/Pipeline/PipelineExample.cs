@@ -3,6 +3,7 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -50,13 +51,13 @@ internal static class PipelineExample
         .. PolicyStates.PolicyFlowsOf(PolicyStates.Of(PolicyStates.BridgeOf(Network, Cidr.Parse("10.96.0.0/12")))
                 .WithPod("db", 20, [IpAddress.Parse("10.244.1.20"), IpAddress.Parse("fd00:10:244:1::14")])
                 .With(new PoliciesChanged("NetworkPolicy default/db was created",
-                    [PolicyStates.Rule(1, PolicyDirection.Ingress, ["pods app=web in namespace default"], new PolicyPort(PolicyPort.Tcp, 5432))], [],
+                    [PolicyStates.Rule(1, PolicyDirection.Ingress, ["pods app=web in namespace default"], new PortRange(PortRange.Tcp, 5432))], [],
                     [new PeerSetChanged("pods app=web in namespace default",
                         [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("fd00:10:244:2::5/128")], []),
                     new PeerSetChanged(ServiceSets.Outside, [ApiServer], []),
                     new PeerSetChanged(ServiceSets.EndpointsOf(ApiServer), [PolicyPeer.Parse("172.30.0.9/32 tcp/6443")], [])], [],
                     [new PodPolicies("default", "db", null, false, true, true, [new AppliedRule(1)])], [])))
-            .Select(flow => flow with { Cookie = new Cookie(FlowKind.Policy, 4).Value }),
+            .Select(flow => flow with { Cookie = new Cookie(PolicyFeature.FlowKind, 4).Value }),
     ];
 
     internal static ImmutableArray<Flow> Flows =>

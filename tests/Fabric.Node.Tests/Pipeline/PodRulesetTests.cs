@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Policies;
-using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -38,7 +38,7 @@ public sealed class PodRulesetTests
         Assert.False(await pair.IsReachedAsync(80));
 
         var named = Allow(1, null) with { HasPortsOfPods = true };
-        pair.Apply(Isolated(ingress: true, egress: false) with { Rules = [new AppliedRule(1, new PolicyPort(PolicyPort.Tcp, 90))] }, named);
+        pair.Apply(Isolated(ingress: true, egress: false) with { Rules = [new AppliedRule(1, new PortRange(PortRange.Tcp, 90))] }, named);
         Assert.Equal((true, false), (await pair.IsReachedAsync(90), await pair.IsReachedAsync(80)));
         pair.Apply(Isolated(ingress: false, egress: true), Allow(1, ["with a port"]) with { Direction = PolicyDirection.Egress, HasPortsOfPods = true });
         Assert.Equal((true, false, true), (await pair.ReachesAsync(70), await pair.ReachesAsync(71), await pair.IsReachedAsync(80)));
@@ -53,7 +53,7 @@ public sealed class PodRulesetTests
     private static PodPolicies Isolated(bool ingress, bool egress) => new("default", "db", Network, false, ingress, egress, [new AppliedRule(1)]);
 
     private static PolicyRule Allow(uint id, ImmutableArray<string>? peers, params string[] ports) => new(id, Policy, "ingress[0]", PolicyDirection.Ingress,
-        PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, Network, peers, ports.Length == 0 ? null : [.. ports.Select(p => PolicyPort.Parse(p))]);
+        PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, Network, peers, ports.Length == 0 ? null : [.. ports.Select(p => PortRange.Parse(p))]);
 
     /// <summary>A pod whose interface <c>net1</c> leads straight to another host. Nobody listens: a refused connection has arrived.</summary>
     private sealed class Pair : IDisposable

@@ -1,19 +1,20 @@
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>A connection by its first packet.</summary>
 /// <param name="Port">0 for protocols without ports.</param>
-internal readonly record struct PolicyConnection(NetworkName? Network, IpAddress From, IpAddress To, byte Protocol, ushort Port);
+internal readonly record struct ConnectionTuple(NetworkName? Network, IpAddress From, IpAddress To, byte Protocol, ushort Port);
 
 /// <summary>Says from the policies alone whether a node lets a connection pass. It shares no code with the flows.</summary>
 internal sealed class PolicyJudge(NodeState state)
 {
-    internal bool Allows(PolicyConnection connection) =>
+    internal bool Allows(ConnectionTuple connection) =>
         Allows(connection, PolicyDirection.Egress) && Allows(connection, PolicyDirection.Ingress);
 
-    private bool Allows(PolicyConnection connection, PolicyDirection direction)
+    private bool Allows(ConnectionTuple connection, PolicyDirection direction)
     {
         var (own, other) = direction == PolicyDirection.Egress ? (connection.From, connection.To) : (connection.To, connection.From);
         if (PoliciesOn(own, connection.Network) is not { } pod)
@@ -39,17 +40,17 @@ internal sealed class PolicyJudge(NodeState state)
             .OrderBy(r => r.Rule.Order).Select(r => (PolicyAction?)r.Rule.Action).FirstOrDefault();
     }
 
-    private bool Matches(PolicyRule rule, AppliedRule applied, PolicyConnection connection, IpAddress other)
+    private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection, IpAddress other)
     {
         return IsPort(applied.Port) && (rule.Ports is not { } ports || ports.Any(p => IsPort(p)))
             && (rule.Peers is not { } sets || sets.Any(set => state.Policies.Sets[set].Any(peer => peer.Block.Contains(other) && IsPort(peer.Port))));
 
-        bool IsPort(PolicyPort? port) => port?.Contains(connection.Protocol, connection.Port) != false;
+        bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Port) != false;
     }
 
-    private IReadOnlyCollection<PolicyPeer> EndpointsOf(PolicyConnection connection)
+    private IReadOnlyCollection<PolicyPeer> EndpointsOf(ConnectionTuple connection)
     {
-        var service = $"{connection.To}/{connection.To.Width} {new PolicyPort(connection.Protocol, connection.Port)}";
+        var service = $"{connection.To}/{connection.To.Width} {new PortRange(connection.Protocol, connection.Port)}";
         return state.Policies.Sets.GetValueOrDefault("services with endpoints outside", []).Any(s => s.ToString() == service)
             ? state.Policies.Sets.GetValueOrDefault($"endpoints of {service}", [])
             : [];

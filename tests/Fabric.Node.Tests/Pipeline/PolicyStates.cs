@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Fabric.TestSetup;
 using OfPort = Fabric.Messages.OfPort;
 
@@ -52,7 +53,7 @@ internal static class PolicyStates
     internal static ImmutableArray<Flow> PolicyFlowsOf(NodeState state) =>
         [.. AgentTestOptions.NewFlowPlan().For(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
 
-    internal static PolicyRule Rule(uint id, PolicyDirection direction, ImmutableArray<string>? peers, params ImmutableArray<PolicyPort> ports) => new(
+    internal static PolicyRule Rule(uint id, PolicyDirection direction, ImmutableArray<string>? peers, params ImmutableArray<PortRange> ports) => new(
         id, new PolicyRef("NetworkPolicy", "default", "db"), "ingress[0]", direction, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, peers,
         ports.IsEmpty ? null : ports);
 

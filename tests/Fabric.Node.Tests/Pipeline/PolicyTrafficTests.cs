@@ -4,14 +4,13 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Datapath;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -115,7 +114,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         Assert.Equal(new PacketCount(5, 5 * V4), counts.Pods[new PodDirection("default/1A", PolicyDirection.Egress)]);
         await ApplyAsync(new PoliciesChanged("all are gone", [], [1, 2], [], ["1B"], [], ["default/1A"]));
 
-        static PolicyRule Udp(PolicyRule rule) => rule with { Ports = [rule.Ports!.Value[0] with { Protocol = PolicyPort.Udp }] };
+        static PolicyRule Udp(PolicyRule rule) => rule with { Ports = [rule.Ports!.Value[0] with { Protocol = PortRange.Udp }] };
 
         static void Send(int count, PipelinePod from, string to, int port)
         {
@@ -181,7 +180,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     private static void NeedsLab() => Skip.If(LabRequirements.Missing is not null, LabRequirements.Missing);
 
     private static PolicyRule Rule(uint id, string from, ushort port) =>
-        PolicyStates.Rule(id, PolicyDirection.Ingress, [from], new PolicyPort(PolicyPort.Tcp, port));
+        PolicyStates.Rule(id, PolicyDirection.Ingress, [from], new PortRange(PortRange.Tcp, port));
 
     private static PoliciesChanged Isolated(params ImmutableArray<PolicyRule> rules) => new("a policy", rules, [], [], [],
         [new PodPolicies("default", "1A", null, false, true, false, [.. rules.Select(r => new AppliedRule(r.Id))])

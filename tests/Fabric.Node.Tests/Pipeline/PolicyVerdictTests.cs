@@ -1,5 +1,4 @@
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -7,6 +6,8 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -64,9 +65,9 @@ public sealed class PolicyVerdictTests
     }
 
     /// <summary>Null if the rules whose numbers the packet got are those that explain it.</summary>
-    private static string? CountedOtherwise(NodeState state, PolicyConnection connection, PacketTrace trace)
+    private static string? CountedOtherwise(NodeState state, ConnectionTuple connection, PacketTrace trace)
     {
-        var asked = new Fabric.Policy.PolicyConnection(connection.From, connection.To, connection.Protocol, connection.Port);
+        var asked = new Messages.ConnectionTuple(connection.From, connection.To, connection.Protocol, connection.Port);
         var node = OwnAddresses.Of(state.Bridge.Configured);
         foreach (var (direction, own, other, field) in new[]
         {
@@ -130,7 +131,7 @@ public sealed class PolicyVerdictTests
         await using var scratch = await ScratchSwitch.StartAsync(
             Directory.CreateTempSubdirectory("fab-t-pol-").FullName, TimeProvider.System, deadline.Token);
         var rules = Enumerable.Range(1, RulePlace.RulesOfOnePriority - 1)
-            .Select(id => PolicyStates.Rule((uint)id, PolicyDirection.Ingress, [id == 1 ? "many" : "few"], new PolicyPort(PolicyPort.Tcp, 80))).ToArray();
+            .Select(id => PolicyStates.Rule((uint)id, PolicyDirection.Ingress, [id == 1 ? "many" : "few"], new PortRange(PortRange.Tcp, 80))).ToArray();
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]).With(new PoliciesChanged("a", [.. rules], [],
             [new PeerSetChanged("many", [.. Enumerable.Range(0, 10_000).Select(PeerAt)], []), new PeerSetChanged("few", [PeerAt(7)], [])], [],
             [new PodPolicies("default", "db", null, false, true, true, [.. rules.Select(r => new AppliedRule(r.Id))])], []));
@@ -163,7 +164,7 @@ public sealed class PolicyVerdictTests
     }
 
     /// <summary>The first packet, a later one, the answer, and an error about a packet of the connection.</summary>
-    private static IEnumerable<(Packet Packet, ConnectionState Known)> PacketsOf(PolicyConnection connection)
+    private static IEnumerable<(Packet Packet, ConnectionState Known)> PacketsOf(ConnectionTuple connection)
     {
         var first = PacketOf(connection);
         var answer = PacketOf(connection with { From = connection.To, To = connection.From });
@@ -176,7 +177,7 @@ public sealed class PolicyVerdictTests
         yield return (error, new ConnectionState(CtStates.Rel | CtStates.Rpl) { First = first });
     }
 
-    private static Packet PacketOf(PolicyConnection connection)
+    private static Packet PacketOf(ConnectionTuple connection)
     {
         var v6 = connection.From.IsV6;
         var packet = Packet.From((v6 ? Match.Any.Ipv6() : Match.Any.Ip()).InPort(connection.Network is null ? 1u : 2u).NwProto(connection.Protocol))

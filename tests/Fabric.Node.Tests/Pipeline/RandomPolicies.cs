@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -59,7 +60,7 @@ internal sealed class RandomPolicies(int seed)
     }
 
     /// <summary>A connection between addresses that rules name, mostly.</summary>
-    internal PolicyConnection Connection()
+    internal ConnectionTuple Connection()
     {
         var v6 = One(4);
         IpAddress[] addresses = v6
@@ -71,8 +72,8 @@ internal sealed class RandomPolicies(int seed)
         var pod = v6 ? addresses[_random.Next(2)] : V4(11 + _random.Next(3));
         var (from, to) = One(2) ? (pod, Of(addresses)) : (Of(addresses), pod);
         if (!v6 && One(6))
-            return new PolicyConnection(null, pod, IpAddress.Parse("10.96.0.1"), Of<byte>(6, 6, 17), Of<ushort>(53, 80, 9000));
-        return new PolicyConnection(One(4) ? Blue : null, from, to, protocol,
+            return new ConnectionTuple(null, pod, IpAddress.Parse("10.96.0.1"), Of<byte>(6, 6, 17), Of<ushort>(53, 80, 9000));
+        return new ConnectionTuple(One(4) ? Blue : null, from, to, protocol,
             protocol is 1 or 58 ? (ushort)0 : Of<ushort>(53, 80, 7999, 8000, 8010, 8011, 9000, 9001, 65535));
     }
 
@@ -132,7 +133,7 @@ internal sealed class RandomPolicies(int seed)
 
     private static IpAddress V4(int host) => IpAddress.Parse("10.244.1.0").Plus((UInt128)host);
 
-    private PolicyPort Port() => PolicyPort.Parse(Of(Ports));
+    private PortRange Port() => PortRange.Parse(Of(Ports));
 
     private bool One(int inHow) => _random.Next(inHow) == 0;
 

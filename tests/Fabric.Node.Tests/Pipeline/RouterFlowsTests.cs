@@ -7,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -60,7 +61,7 @@ public sealed class RouterFlowsTests
             }).WithPod("left", 12, [IpAddress.Parse("10.1.0.5")], left).WithPod("right", 13, [IpAddress.Parse("10.2.0.5")], right)
                 .WithPod("alone", 14, [IpAddress.Parse("10.4.0.5")], alone)
                 .With(new PoliciesChanged("MultiNetworkPolicy default/right was created",
-                    [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PolicyPort(PolicyPort.Tcp, 80))], [],
+                    [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PortRange(PortRange.Tcp, 80))], [],
                     [new PeerSetChanged("known", [PolicyPeer.Parse("10.1.0.5/32"), PolicyPeer.Parse("10.3.0.70/32")], [])], [],
                     [new PodPolicies("default", "right", right, false, true, false, [new AppliedRule(1)])], []));
 

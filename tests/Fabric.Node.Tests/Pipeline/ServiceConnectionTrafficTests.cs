@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Fabric.Lab;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -43,7 +44,7 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
         foreach (var (pod, name) in new[] { (lab.Pod1B, "1B"), (lab.Pod2A, "2A") })
         {
             _made.Push(LabTraffic.ServeDatagrams(pod.Namespace, IPAddress.Parse(pod.Address(v6)), 7060, name));
-            await _services.ServeAsync(Frontend(v6, 7060, pod) with { Protocol = PolicyPort.Udp, AffinitySeconds = affinity });
+            await _services.ServeAsync(Frontend(v6, 7060, pod) with { Protocol = PortRange.Udp, AffinitySeconds = affinity });
             foreach (var (client, address, port) in new[]
             {
                 (lab.Pod1A.Namespace, ClusterIp(v6), 80), (lab.Pod1B.Namespace, ClusterIp(v6), 80), (lab.Pod1A.Namespace, Node(v6), NodePort),
@@ -70,8 +71,8 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
         {
             _made.Push(LabTraffic.ServeDatagrams(at, IPAddress.Parse(address), port, name));
         }
-        await _services.ServeAsync(Frontend(v6, 7065, lab.Pod2A, lab.Pod1B) with { Protocol = PolicyPort.Udp, Port = 1812 },
-            Frontend(v6, 7066, lab.Pod2A) with { Id = 2, Protocol = PolicyPort.Udp, Port = 1813, NodePort = NodePort + 1 });
+        await _services.ServeAsync(Frontend(v6, 7065, lab.Pod2A, lab.Pod1B) with { Protocol = PortRange.Udp, Port = 1812 },
+            Frontend(v6, 7066, lab.Pod2A) with { Id = 2, Protocol = PortRange.Udp, Port = 1813, NodePort = NodePort + 1 });
 
         var sourcePort = 23_000;
         foreach (var (client, address, port, names) in new[]
@@ -95,7 +96,7 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
         NeedsLab();
         foreach (var (pod, name) in new[] { (lab.Pod1B, "1B"), (lab.Pod2A, "2A") })
             _made.Push(LabTraffic.ServeDatagrams(pod.Namespace, IPAddress.Parse(pod.Address(v6)), 7061, name));
-        await _services.ServeAsync(Frontend(v6, 7061, lab.Pod1B, lab.Pod2A) with { Protocol = PolicyPort.Udp });
+        await _services.ServeAsync(Frontend(v6, 7061, lab.Pod1B, lab.Pod2A) with { Protocol = PortRange.Udp });
 
         var answers = new List<string?>();
         for (var port = 20_000; port < 20_100; port++)
@@ -253,7 +254,7 @@ public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixtu
 
     private static string ClusterIp(bool v6) => v6 ? "fd00:10:96::98" : "10.96.0.98";
 
-    private static ServiceFrontend Frontend(bool v6, ushort port, params PipelinePod[] endpoints) => new(1, "shop", "web", "", PolicyPort.Tcp, 80,
+    private static ServiceFrontend Frontend(bool v6, ushort port, params PipelinePod[] endpoints) => new(1, "shop", "web", "", PortRange.Tcp, 80,
         [new ServiceAddress(IpAddress.Parse(ClusterIp(v6)))], NodePort,
         [.. endpoints.Select(pod => new ServiceEndpoint(IpAddress.Parse(pod.Address(v6)), port)).Order()]);
 

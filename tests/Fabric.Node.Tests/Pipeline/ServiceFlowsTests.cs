@@ -2,12 +2,13 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
-using Fabric.Datapath.Services;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
 using Fabric.Services;
+using Fabric.Services.Agent;
 using Fabric.TestSetup;
 using OfPort = Fabric.Ovs.OpenFlow.OfPort;
 
@@ -32,7 +33,7 @@ public sealed class ServiceFlowsTests
     [Fact]
     public void The_document_shows_exactly_these_flows_and_groups()
     {
-        var web = new ServiceFrontend(5, "shop", "web", "", PolicyPort.Tcp, 80, [new(IpAddress.Parse("10.96.0.5"))], 0,
+        var web = new ServiceFrontend(5, "shop", "web", "", PortRange.Tcp, 80, [new(IpAddress.Parse("10.96.0.5"))], 0,
             [new(IpAddress.Parse("10.244.1.11"), 8080), new(IpAddress.Parse("10.244.2.5"), 8080)]);
         var kept = web with { Id = 6, Addresses = [new(IpAddress.Parse("10.96.0.6"))], AffinitySeconds = 10_800, Endpoints = web.Endpoints[1..] };
         IEnumerable<Flow> flows =
@@ -49,7 +50,7 @@ public sealed class ServiceFlowsTests
     [Fact]
     public void The_document_shows_exactly_the_flows_for_the_host_and_clients_outside()
     {
-        var web = new ServiceFrontend(5, "shop", "web", "", PolicyPort.Tcp, 80,
+        var web = new ServiceFrontend(5, "shop", "web", "", PortRange.Tcp, 80,
             [new(IpAddress.Parse("10.96.0.5")), new(IpAddress.Parse("192.0.2.5"), ServiceAddressKind.LoadBalancer)], 30080, [])
         {
             ExternalPolicy = TrafficPolicy.Local, SourceRanges = [Cidr.Parse("198.51.100.0/24")],
@@ -77,7 +78,7 @@ public sealed class ServiceFlowsTests
     {
         var frontend = Frontend(1, "10.96.0.1") with { Endpoints = [.. s_endpoints[0].Select(e => new ServiceEndpoint(IpAddress.Parse(e), 8080)).Order()] };
         var state = StateWith(frontend).With(new PoliciesChanged("NetworkPolicy default/a was created",
-            [PolicyStates.Rule(1, PolicyDirection.Egress, ["known"], new PolicyPort(PolicyPort.Tcp, 8080))], [],
+            [PolicyStates.Rule(1, PolicyDirection.Egress, ["known"], new PortRange(PortRange.Tcp, 8080))], [],
             [new PeerSetChanged("known", [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("172.30.0.9/32")], [])], [],
             [new PodPolicies("default", "a", null, false, false, true, [new AppliedRule(1)])], []));
         var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
@@ -218,7 +219,7 @@ public sealed class ServiceFlowsTests
             var outside = IpAddress.Parse(frontend.IsV6 ? "2001:db8::77" : "203.0.113.77");
             foreach (var (client, policy) in new[] { (node, TrafficPolicy.Cluster), (outside, frontend.ExternalPolicy) })
             {
-                var (open, restricted) = (ServicePortal.Of(frontend), ServicePortal.Of(frontend, isRestricted: true));
+                var (open, restricted) = (frontend.Portal(), frontend.Portal(isRestricted: true));
                 Assert.Equal(HostSees(frontend, frontend.InternalPolicy), Ask(client, frontend.Addresses[0].Address, frontend.Port));
                 Assert.Equal(HostSees(frontend, policy), Ask(client, open.Address, open.Port));
                 if (frontend.SourceRanges is not null)
@@ -284,8 +285,8 @@ public sealed class ServiceFlowsTests
         var (source, target) = (packet[isV6 ? OxmField.Ipv6Src : OxmField.IpSrc], packet[isV6 ? OxmField.Ipv6Dst : OxmField.IpDst]);
         var to = (uint)packet[OxmField.NwProto] switch
         {
-            PolicyPort.Tcp => packet[OxmField.TcpDst],
-            PolicyPort.Udp => packet[OxmField.UdpDst],
+            PortRange.Tcp => packet[OxmField.TcpDst],
+            PortRange.Udp => packet[OxmField.UdpDst],
             _ => packet[OxmField.SctpDst],
         };
         var end = port.Value switch
@@ -314,7 +315,7 @@ public sealed class ServiceFlowsTests
     }
 
     private static ServiceFrontend Frontend(uint id, string address) => new(
-        id, "shop", string.Create(CultureInfo.InvariantCulture, $"s{id}"), "", PolicyPort.Tcp, 80, [new ServiceAddress(IpAddress.Parse(address))], 0, []);
+        id, "shop", string.Create(CultureInfo.InvariantCulture, $"s{id}"), "", PortRange.Tcp, 80, [new ServiceAddress(IpAddress.Parse(address))], 0, []);
 
     private static ServiceFrontend Random(Random random, uint id)
     {
@@ -323,7 +324,7 @@ public sealed class ServiceFlowsTests
         string Address(int of) => string.Create(CultureInfo.InvariantCulture, $"{prefix}{of}");
         return Frontend(id, Address((int)id)) with
         {
-            Protocol = new[] { PolicyPort.Tcp, PolicyPort.Udp, PolicyPort.Sctp }[random.Next(3)],
+            Protocol = new[] { PortRange.Tcp, PortRange.Udp, PortRange.Sctp }[random.Next(3)],
             Port = (ushort)random.Next(1, 60_000),
             Addresses =
             [

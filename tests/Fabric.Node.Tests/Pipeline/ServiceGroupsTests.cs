@@ -70,7 +70,7 @@ public sealed class ServiceGroupsTests
     [Fact]
     public void Every_group_of_a_UDP_Service_hashes_the_source_port()
     {
-        var all = ServiceGroups.For(Frontend(1200) with { Protocol = PolicyPort.Udp }).ToArray();
+        var all = ServiceGroups.For(Frontend(1200) with { Protocol = PortRange.Udp }).ToArray();
 
         Assert.Equal(GroupSelection.DatapathHash, all[^1].Selection);
         Assert.All(all[..^1], part => Assert.Equal(GroupSelection.Hash(part.Id, OxmField.IpSrc, OxmField.UdpSrc), part.Selection));
@@ -95,7 +95,7 @@ public sealed class ServiceGroupsTests
         Assert.All(numbers.Values, number => Assert.True(number >= 1u << 31));
     }
 
-    private static ServiceFrontend Frontend(int endpoints) => new(7, "shop", "web", "", PolicyPort.Tcp, 80,
+    private static ServiceFrontend Frontend(int endpoints) => new(7, "shop", "web", "", PortRange.Tcp, 80,
         [new ServiceAddress(IpAddress.Parse("10.96.0.7"))], 0,
         [.. Enumerable.Range(1, endpoints).Select(i => new ServiceEndpoint(Cidr.Parse("10.244.0.0/16").At((UInt128)i), 8080))]);
 }

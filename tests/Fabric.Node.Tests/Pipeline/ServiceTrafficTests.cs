@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Datapath.Services;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Pipeline;
 
@@ -65,7 +65,7 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
     {
         NeedsLab();
         var address = v6 ? Service6 : Service4;
-        await ServeAsync(Frontend(v6), Frontend(v6) with { Id = 2, Protocol = PolicyPort.Udp });
+        await ServeAsync(Frontend(v6), Frontend(v6) with { Id = 2, Protocol = PortRange.Udp });
 
         using var socket = LabTraffic.Open(lab.Pod1A.Namespace, IPAddress.Parse(address).AddressFamily, SocketType.Stream);
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(20));
@@ -81,7 +81,7 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
     public async Task An_ICMP_error_of_the_endpoint_reaches_the_client()
     {
         NeedsLab();
-        await ServeAsync(Frontend(false, lab.Pod2A.V4) with { Protocol = PolicyPort.Udp, Endpoints = [new ServiceEndpoint(IpAddress.Parse(lab.Pod2A.V4), 4)] });
+        await ServeAsync(Frontend(false, lab.Pod2A.V4) with { Protocol = PortRange.Udp, Endpoints = [new ServiceEndpoint(IpAddress.Parse(lab.Pod2A.V4), 4)] });
 
         Assert.Equal(SocketError.ConnectionRefused, await LabTraffic.ProvokeAsync(lab.Pod1A.Namespace, Service4, 80));
     }
@@ -166,7 +166,7 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
     {
         NeedsLab();
         using var server = LabTraffic.ServeDatagrams(lab.Pod1B.Namespace, IPAddress.Any, 7053, "1B");
-        await ServeAsync(Frontend(false) with { Protocol = PolicyPort.Udp, Endpoints = [new ServiceEndpoint(IpAddress.Parse(lab.Pod1B.V4), 7053)] });
+        await ServeAsync(Frontend(false) with { Protocol = PortRange.Udp, Endpoints = [new ServiceEndpoint(IpAddress.Parse(lab.Pod1B.V4), 7053)] });
 
         for (var round = 0; round < 3; round++)
         {
@@ -189,7 +189,7 @@ public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<Pipelin
         }
     }
 
-    private static ServiceFrontend Frontend(bool v6, params string[] endpoints) => new(1, "shop", "web", "", PolicyPort.Tcp, 80,
+    private static ServiceFrontend Frontend(bool v6, params string[] endpoints) => new(1, "shop", "web", "", PortRange.Tcp, 80,
         [new ServiceAddress(IpAddress.Parse(v6 ? Service6 : Service4))], 0, [.. endpoints.Select(e => new ServiceEndpoint(IpAddress.Parse(e), 8080)).Order()]);
 
     /// <summary>Replaces what the node serves.</summary>

@@ -7,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Scratch;
 using Fabric.Ovs.Tracing;
+using Fabric.Policy;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests.Pipeline;
@@ -154,7 +155,7 @@ public sealed class UplinkFlowsTests
         };
         var state = start.WithPod("db", 12, [IpAddress.Parse("172.16.33.17")], lan).WithPod("free", 13, [IpAddress.Parse("172.16.33.18")], lan)
             .With(new PoliciesChanged("NetworkPolicy default/db was created",
-                [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PolicyPort(PolicyPort.Tcp, 80))], [],
+                [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PortRange(PortRange.Tcp, 80))], [],
                 [new PeerSetChanged("known", [PolicyPeer.Parse("172.16.33.2/32"), PolicyPeer.Parse("172.16.33.33/32")], [])], [],
                 [new PodPolicies("default", "db", lan, false, true, true, [new AppliedRule(1)])], []));
         return [.. AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];

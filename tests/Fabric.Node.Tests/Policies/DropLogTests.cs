@@ -3,9 +3,10 @@ using Fabric.Datapath;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Node.Tests.Pipeline;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -54,7 +55,7 @@ public sealed class DropLogTests
     {
         foreach (var source in (string[])["10.244.2.7", "10.244.2.8", "10.244.2.9", "10.244.2.2", "172.30.0.2", "198.51.100.1"])
             drops.Take(Dropped(source, "10.244.1.20", 80));
-        drops.Take(Dropped("fd00:10:244:1::14", "2001:db8::1", 53, PolicyPort.Udp, PipelineTable.EgressDefault));
+        drops.Take(Dropped("fd00:10:244:1::14", "2001:db8::1", 53, PortRange.Udp, PipelineTable.EgressDefault));
         // Allowed by now, and no pod of this node any more.
         drops.Take(Dropped("10.244.1.20", "10.244.1.11", 80));
         drops.Take(Dropped("10.244.1.20", "10.244.1.99", 80));
@@ -144,7 +145,7 @@ public sealed class DropLogTests
         }
     });
 
-    private static PacketIn Dropped(string from, string to, int port, byte protocol = PolicyPort.Tcp, PipelineTable table = PipelineTable.IngressDefault)
+    private static PacketIn Dropped(string from, string to, int port, byte protocol = PortRange.Tcp, PipelineTable table = PipelineTable.IngressDefault)
     {
         var (source, destination) = (IpAddress.Parse(from), IpAddress.Parse(to));
         var match = source.IsV6

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Policies;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 

@@ -10,8 +10,9 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Node.Tests.Kubernetes;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 

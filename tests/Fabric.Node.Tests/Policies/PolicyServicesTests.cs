@@ -1,5 +1,4 @@
 using Fabric.Kubernetes;
-using Fabric.Messages;
 using Fabric.Policy;
 
 namespace Fabric.Node.Tests.Policies;

@@ -4,8 +4,8 @@ using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -86,8 +86,8 @@ public sealed class PolicyTrialsTests : IAsyncLifetime
         await PutPodAsync("ldap", 30, """[{"name": "shop/lan", "interface": "net1", "ips": ["192.168.7.30"]}]""");
         await PutPodAsync("desk", 31, """[{"name": "shop/lan", "interface": "net1", "ips": ["192.168.7.31"]}]""");
         var blue = new NetworkName("blue");
-        _seen.Add(new SeenConnection(blue, IpAddress.Parse("192.168.7.31"), IpAddress.Parse("192.168.7.30"), PolicyPort.Tcp, 389, s_start, s_start, true));
-        _seen.Add(new SeenConnection(null, IpAddress.Parse("10.244.1.31"), IpAddress.Parse("10.244.1.30"), PolicyPort.Tcp, 389, s_start, s_start, true));
+        _seen.Add(new SeenConnection(blue, IpAddress.Parse("192.168.7.31"), IpAddress.Parse("192.168.7.30"), PortRange.Tcp, 389, s_start, s_start, true));
+        _seen.Add(new SeenConnection(null, IpAddress.Parse("10.244.1.31"), IpAddress.Parse("10.244.1.30"), PortRange.Tcp, 389, s_start, s_start, true));
 
         var answer = await TestAsync(["""
             { "apiVersion": "k8s.cni.cncf.io/v1beta1", "kind": "MultiNetworkPolicy",
@@ -258,7 +258,7 @@ public sealed class PolicyTrialsTests : IAsyncLifetime
         ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], s_start, s_start));
 
     private static SeenConnection Seen(string source, ushort port = 5432, bool isOpen = true) =>
-        new(null, IpAddress.Parse(source), IpAddress.Parse("10.244.1.20"), PolicyPort.Tcp, port, s_start, s_start, isOpen);
+        new(null, IpAddress.Parse(source), IpAddress.Parse("10.244.1.20"), PortRange.Tcp, port, s_start, s_start, isOpen);
 
     private static string Text(TestedConnection c) => $"{c.Source} → {c.Target} {c.Service}";
 }

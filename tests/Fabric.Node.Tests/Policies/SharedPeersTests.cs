@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Policies;
 using Fabric.Node.Tests.Kubernetes;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 
@@ -124,7 +125,7 @@ public sealed class SharedPeersTests
         guest.Peers.Follow([Web]);
         member.Peers.Follow([Db]);
         await guest.UntilAsync(Web, "10.244.9.1/32");
-        guest.Peers.SetOwn(new PolicyPod("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
+        guest.Peers.SetOwn(new PodInfo("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
         await guest.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
         Assert.False(member.Peers.IsWatching);
     });
@@ -139,9 +140,9 @@ public sealed class SharedPeersTests
         await api.PutAsync("web-1", "web", "10.244.9.1");
         member.Peers.Follow([Web]);
         await member.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
-        member.Peers.SetOwn(new PolicyPod("default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
+        member.Peers.SetOwn(new PodInfo("default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
         {
-            Claim = new AddressClaim(IsAttached: true, false, default),
+            Claim = new AddressPrecedence(IsAttached: true, false, default),
         });
         Assert.Equal("10.244.9.1/32", member.Text(Web));
         Assert.Equal("Pod default/job changed", member.Reasons[^1]);

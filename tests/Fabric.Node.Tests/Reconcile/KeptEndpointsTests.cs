@@ -1,7 +1,7 @@
-using Fabric.Datapath.Services;
-using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Reconcile;
 
@@ -54,5 +54,5 @@ public sealed class KeptEndpointsTests
         $"cookie=0xf400000000000005, table=60, idle_timeout={idle}, priority=100,ip,reg8=0x100006,nw_src=10.244.1.11 actions=set_field:0x9185d147->reg9");
 
     private static ServiceState ServicesWith(int affinity) => ServiceState.Empty.Apply(1, new ServicesChanged("test",
-        [new ServiceFrontend(6, "shop", "web", "", PolicyPort.Tcp, 80, [new(IpAddress.Parse("10.96.0.6"))], 0, []) { AffinitySeconds = affinity }], [], []));
+        [new ServiceFrontend(6, "shop", "web", "", PortRange.Tcp, 80, [new(IpAddress.Parse("10.96.0.6"))], 0, []) { AffinitySeconds = affinity }], [], []));
 }

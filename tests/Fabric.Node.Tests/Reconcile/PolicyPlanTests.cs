@@ -3,6 +3,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
+using Fabric.Policy;
 using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests;

@@ -1,7 +1,7 @@
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Services;
 

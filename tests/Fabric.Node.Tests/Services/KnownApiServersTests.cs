@@ -1,13 +1,12 @@
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Entities;
-using Fabric.History;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
 using Fabric.Node.Agent;
-using Fabric.Node.Services;
+using Fabric.Services;
+using Fabric.Services.Agent;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests.Services;
@@ -55,7 +54,7 @@ public sealed class KnownApiServersTests : IDisposable
     [Fact]
     public async Task A_journal_that_is_none_gives_no_server()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, ServiceHistory.FileName), "this is no journal, but long enough to be taken for one");
+        await File.WriteAllTextAsync(Path.Combine(_folder.FullName, ServiceHistory.Name), "this is no journal, but long enough to be taken for one");
         Assert.Empty(await new KnownApiServers(Path.Combine(_folder.FullName, "journal.db"), _time).ReadAsync(default));
     }
 
@@ -63,10 +62,10 @@ public sealed class KnownApiServersTests : IDisposable
 
     private async Task WriteAsync(params ServiceEndpoint[] servers)
     {
-        var frontend = new ServiceFrontend(1, "default", "kubernetes", "https", PolicyPort.Tcp, 443, [ServiceAddress.Parse("10.96.0.1")], 0, [.. servers]);
+        var frontend = new ServiceFrontend(1, "default", "kubernetes", "https", PortRange.Tcp, 443, [ServiceAddress.Parse("10.96.0.1")], 0, [.. servers]);
         var state = ServiceState.Empty.With(
             [frontend, frontend with { Id = 2, Namespace = "shop", Endpoints = [ServiceEndpoint.Parse("192.0.2.99:6443")] }], []);
-        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(Path.Combine(_folder.FullName, ServiceHistory.FileName)), ServiceNode.Options, _time,
+        await ServiceNode.WithJournalAsync(SqliteNodeJournal.Open(Path.Combine(_folder.FullName, ServiceHistory.Name)), ServiceNode.Options, _time,
             async journal => Assert.Null(await journal.WriteAsync(state, "a test", default)));
     }
 }

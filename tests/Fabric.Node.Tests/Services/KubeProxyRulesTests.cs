@@ -1,7 +1,7 @@
 using Fabric.Datapath;
 using Fabric.Lab;
 using Fabric.Linux;
-using Fabric.Node.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Services;
 

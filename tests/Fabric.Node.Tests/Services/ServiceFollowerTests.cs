@@ -1,8 +1,8 @@
 using Fabric.Contracts;
-using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Services;
+using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Services;
 

@@ -5,11 +5,11 @@ using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.Node.Services.Health;
 using Fabric.Node.Tests.Kubernetes;
+using Fabric.Services;
+using Fabric.Services.Agent;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests.Services;
@@ -121,7 +121,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     /// <summary>Two ports of one Service, which have the same endpoints and one health check.</summary>
     private Task ServeAsync(params string[] endpoints) => _loop.RunAsync(() =>
     {
-        var frontend = new ServiceFrontend(1, "shop", "web", "http", PolicyPort.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 30080,
+        var frontend = new ServiceFrontend(1, "shop", "web", "http", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 30080,
             [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]) { HealthCheckNodePort = (ushort)_servicePort.Number };
         _fold.Set(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
         return Task.CompletedTask;

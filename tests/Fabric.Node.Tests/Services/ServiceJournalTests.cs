@@ -1,7 +1,7 @@
 using Fabric.Actors;
-using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Node.Tests.Services;
 
@@ -16,7 +16,7 @@ public sealed class ServiceJournalTests : IDisposable
     {
         var time = new PassingTime();
         var options = ServiceNode.Options with { JournalRetention = new Retention(TimeSpan.FromDays(7), 20 << 20) };
-        var path = Path.Combine(_directory, ServiceHistory.FileName);
+        var path = Path.Combine(_directory, ServiceHistory.Name);
         var state = ServiceState.Empty.With(
             [.. Enumerable.Range(1, 1000).Select(id => Frontend((uint)id, 0))], []).With(ServiceScope.Pods, areRead: true);
         var moments = new Queue<(DateTimeOffset At, ServiceState State)>();
@@ -50,7 +50,7 @@ public sealed class ServiceJournalTests : IDisposable
     }
 
     private static ServiceFrontend Frontend(uint id, int step) => new(
-        id, "shop", $"s{id}", "http", PolicyPort.Tcp, 80, [new ServiceAddress(IpAddress.V4(0x0a600000 + id))], 0,
+        id, "shop", $"s{id}", "http", PortRange.Tcp, 80, [new ServiceAddress(IpAddress.V4(0x0a600000 + id))], 0,
         [new ServiceEndpoint(IpAddress.V4(0x0af40000 + (uint)step), 8080)]);
 
     private sealed class PassingTime : TimeProvider

@@ -4,10 +4,10 @@ using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Services;
 using Fabric.Node.Tests.Kubernetes;
+using Fabric.Services;
+using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Services;
 

@@ -1,11 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Entities;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Node.Tests.Pipeline;
-using Fabric.Node.Traffic;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using Microsoft.Extensions.Time.Testing;

@@ -3,13 +3,12 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Fabric.Agent.Endpoints;
-using Fabric.Agent.Options;
 using Fabric.Cluster.Tests;
 using Fabric.Datapath;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
 using Fabric.Lab;
 using Fabric.Messages;
-using Fabric.Node.Traffic;
-using Fabric.Node.Traffic.Export;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -53,7 +52,7 @@ public sealed class FlowExportTests : IDisposable
     public async Task Nfdump_reads_the_IPFIX_records_back()
     {
         Skip.IfNot(File.Exists("/usr/bin/nfcapd"), "nfdump is not installed");
-        var v6 = new TrafficFlow(Pod(new string('w', 253), "fd00::5", A), External("2001:db8::1"), PolicyPort.Udp, 53) { Egress = Denial };
+        var v6 = new TrafficFlow(Pod(new string('w', 253), "fd00::5", A), External("2001:db8::1"), PortRange.Udp, 53) { Egress = Denial };
         TrafficRecord[] records = [.. Enumerable.Range(1, 40).Select(n => Record(Direct with { Port = (ushort)n, Service = Service }, n)), Record(v6, 3)];
         await CollectAsync(records);
 

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Fabric.Entities;
+using Fabric.FlowRecords;
+using Fabric.FlowRecords.Agent;
 using Fabric.Messages;
-using Fabric.Node.Connections;
 using Fabric.Node.Tests.Pipeline;
-using Fabric.Node.Traffic;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Microsoft.Extensions.Time.Testing;
 using static Fabric.History.Tests.Traffic.Flows;
 
@@ -19,7 +19,7 @@ public sealed class FlowNameTests
         var (time, successor) = (new FakeTimeProvider(Noon), Db with { Pod = "cache-0" });
         PodName[] pods = [new(null, Db)];
         var namer = new FlowNamer(new RemotePodNames(
-            (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesAnswer([.. pods]), TrafficJson.Default.PodNamesAnswer)), time));
+            (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesAnswer([.. pods]), PodNamesJson.Default.PodNamesAnswer)), time));
         Assert.Equal(["db-0"], await NamesAsync((0, 0)));
 
         time.Advance(TimeSpan.FromSeconds(10));
@@ -41,11 +41,11 @@ public sealed class FlowNameTests
         var now = new NodeSnapshot(state, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty.Add((null, Web.Address), Web), AuditedPolicies.None);
         var (resolver, clusterIp) = (new FlowResolver(A, []), Service.Address!.Value);
 
-        var toHost = Assert.Single(Resolve(new ConnectionKey((ushort)bridge.ConntrackZone, PolicyPort.Tcp, Web.Address, clusterIp, 80), new(1))).Flow;
+        var toHost = Assert.Single(Resolve(new ConnectionKey((ushort)bridge.ConntrackZone, PortRange.Tcp, Web.Address, clusterIp, 80), new(1))).Flow;
         Assert.Equal((false, TrafficVerdict.Allowed, false), (toHost.HasEndpoint, toHost.Verdict, resolver.IsTranslatedByHost(toHost)));
 
         // After a restart, the host's entry is only listed, and is idle.
-        Assert.Empty(Resolve(new ConnectionKey(0, PolicyPort.Tcp, Web.Address, Db.Address, 5432) { Asked = (clusterIp, 80) }, default));
+        Assert.Empty(Resolve(new ConnectionKey(0, PortRange.Tcp, Web.Address, Db.Address, 5432) { Asked = (clusterIp, 80) }, default));
         Assert.True(resolver.IsTranslatedByHost(toHost));
 
         List<TrafficRecord> Resolve(ConnectionKey key, TrafficCounts counts) =>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests.Oracle;
@@ -14,7 +14,7 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
 {
     // Each object is read once: nobody changes it, and many clusters have it.
     private static readonly ConditionalWeakTable<JsonObject, PolicyDefinition> Definitions = [];
-    private static readonly ConditionalWeakTable<JsonObject, StrongBox<PolicyPod?>> Pods = [];
+    private static readonly ConditionalWeakTable<JsonObject, StrongBox<PodInfo?>> Pods = [];
 
     private readonly NodePolicies _policies = WithNodes();
     private ImmutableSortedSet<PeerSelector> _followed = [];
@@ -102,9 +102,9 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
     }
 
     /// <summary>What policies see of a pod; null if it has ended.</summary>
-    public static PolicyPod? PodOf(JsonObject pod) => Pods.GetValue(pod, pod => new StrongBox<PolicyPod?>(ReadPod(pod))).Value;
+    public static PodInfo? PodOf(JsonObject pod) => Pods.GetValue(pod, pod => new StrongBox<PodInfo?>(ReadPod(pod))).Value;
 
-    private static PolicyPod? ReadPod(JsonObject pod)
+    private static PodInfo? ReadPod(JsonObject pod)
     {
         if (pod["status"].Text("phase") is "Succeeded" or "Failed")
             return null;
@@ -112,10 +112,10 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         // Alone, it has all that it names.
         var interfaces = new ApiObjects([pod]).Interfaces;
         var status = pod.Annotation("k8s.v1.cni.cncf.io/network-status") is { } text ? JsonNode.Parse(text)!.AsArray() : [];
-        return new PolicyPod(pod.Namespace()!, pod.Name(), LabelsOf(pod), [.. interfaces.Select(i => IpAddress.From(i.Address))], PortsOf(pod))
+        return new PodInfo(pod.Namespace()!, pod.Name(), LabelsOf(pod), [.. interfaces.Select(i => IpAddress.From(i.Address))], PortsOf(pod))
         {
             IsHostNetwork = onHost,
-            Claim = new AddressClaim(IsAttached: false, PodSight.IsLeaving(pod), default),
+            Claim = new AddressPrecedence(IsAttached: false, PodSight.IsLeaving(pod), default),
             Networks = status.Where(i => i!["default"] is null).ToImmutableSortedDictionary(
                 i => i.Text("name")!, i => i.Items("ips").Select(ip => IpAddress.Parse(ip.GetValue<string>())).ToImmutableArray()),
         };
@@ -125,7 +125,7 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         (o.Labels() as JsonObject ?? []).ToImmutableSortedDictionary(label => label.Key, label => label.Value!.GetValue<string>());
 
     private static ImmutableArray<NamedPort> PortsOf(JsonObject pod) => [.. PodSight.ContainersOf(pod).SelectMany(c => c.Items("ports")).Select(port =>
-        new NamedPort(port.Text("name")!, PolicyPort.Parse($"{(port.Text("protocol") ?? "TCP").ToLowerInvariant()}/{port["containerPort"]}")))];
+        new NamedPort(port.Text("name")!, PortRange.Parse($"{(port.Text("protocol") ?? "TCP").ToLowerInvariant()}/{port["containerPort"]}")))];
 
     private static PolicyDefinition Read(JsonObject o) => Definitions.GetValue(o, ReadAnew);
 

@@ -1,5 +1,4 @@
 using System.Net;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Tests.Oracle;
@@ -17,7 +16,7 @@ internal static class PolicyStateJudge
             return true;
         if (policies.IsClosed)
             return false;
-        var number = protocol switch { "TCP" => PolicyPort.Tcp, "UDP" => PolicyPort.Udp, "SCTP" => PolicyPort.Sctp, _ => (byte)1 };
+        var number = protocol switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => (byte)1 };
         var matching = policies.Rules.Select(applied => (Applied: applied, Rule: state.Rules[applied.Rule]))
             .Where(r => r.Rule.Direction == direction && Matches(state, r.Applied, r.Rule, peer, number, port))
             .Select(r => r.Rule).ToList();

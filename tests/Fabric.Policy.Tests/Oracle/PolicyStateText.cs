@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Fabric.Entities;
-using Fabric.Messages;
 
 namespace Fabric.Policy.Tests.Oracle;
 

@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Simulation;
 

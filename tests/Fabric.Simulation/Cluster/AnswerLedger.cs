@@ -1,6 +1,6 @@
 using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
 namespace Fabric.Simulation;
 

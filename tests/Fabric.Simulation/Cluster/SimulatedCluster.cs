@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.TestSetup;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;
@@ -89,12 +90,12 @@ internal sealed class SimulatedCluster
                 _kubernetes?.Connect(process, services, hasAddresses: ReferenceEquals(machine.Streams, Newest));
                 _overrides?.Invoke(services);
             },
-            Options = new MachineSpec().Options with
+            Options = new MachineSpec().Options.WithFeatures(("network-policy", "on")) with
             {
                 ClusterCidrs = Shape.ClusterCidrs, NodePrefixLength = ClusterShape.NodePrefixLength,
                 LeaseDuration = Shape.LeaseDuration, Quarantine = Shape.Quarantine, RemovalAfter = Shape.RemovalAfter,
                 FinalizeAfter = Shape.FinalizeAfter,
-                Kubernetes = _kubernetes is null ? null : new KubernetesPlace(), FollowsPolicies = _kubernetes is not null,
+                Kubernetes = _kubernetes is null ? null : new KubernetesPlace(),
                 Services = _kubernetes is null ? ServiceScope.Off : ServiceScope.Pods,
             },
         })

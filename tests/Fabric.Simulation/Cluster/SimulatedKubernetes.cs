@@ -3,6 +3,7 @@ using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Simulation;

@@ -58,7 +58,6 @@ internal sealed record MachineSpec
         AdminSocket = "/admin.sock",
         MetricsAddress = null,
         HealthAddress = null,
-        ServiceHealthAddress = null,
         UsesRemoting = false,
         RemotingAddress = null,
         ClusterSeats = 100,
@@ -72,7 +71,7 @@ internal sealed record MachineSpec
         Kubernetes = null,
         PodCidrSource = PodCidr.SourceFabric,
         StartupTaint = null,
-        BridgeResources = null, Installation = null,
+        Installation = null,
         LogLevel = LogLevel.Information,
     }.WithFeatures();
 }

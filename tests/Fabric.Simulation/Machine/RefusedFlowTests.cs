@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Simulation;
 
@@ -54,7 +55,7 @@ public sealed class RefusedFlowTests
         ServiceFrontend[] frontends =
         [
             .. Enumerable.Range(1, 40).Select(i => new ServiceFrontend(
-                (uint)i, "shop", $"s{i}", "", PolicyPort.Tcp, 80, [ServiceAddress.Parse($"10.96.0.{i}")], 0, [ServiceEndpoint.Parse("10.244.1.5:80")])),
+                (uint)i, "shop", $"s{i}", "", PortRange.Tcp, 80, [ServiceAddress.Parse($"10.96.0.{i}")], 0, [ServiceEndpoint.Parse("10.244.1.5:80")])),
         ];
 
         node.Run.Loop.Run(() =>

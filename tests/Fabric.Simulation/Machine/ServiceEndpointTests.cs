@@ -1,5 +1,5 @@
-using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.Simulation;
 
@@ -25,7 +25,7 @@ public sealed class ServiceEndpointTests
             void Serve(params string[] endpoints) => run.Loop.Run(() =>
             {
                 var fold = machine.Agent.Core!.Fold;
-                var dns = new ServiceFrontend(1, "kube-system", "dns", "dns", PolicyPort.Udp, 53, [ServiceAddress.Parse("10.96.0.10")], 0,
+                var dns = new ServiceFrontend(1, "kube-system", "dns", "dns", PortRange.Udp, 53, [ServiceAddress.Parse("10.96.0.10")], 0,
                     [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]);
                 fold.Set(fold.State.Services.Apply(1, new ServicesChanged("", [dns], [], []) { Scope = ServiceScope.Pods, AreRead = true }));
                 return Task.CompletedTask;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Simulation;
 

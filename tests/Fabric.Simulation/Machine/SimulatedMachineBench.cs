@@ -1,6 +1,7 @@
 using Fabric.Contracts;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Simulation;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Compatibility.Agent;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Simulation;
 

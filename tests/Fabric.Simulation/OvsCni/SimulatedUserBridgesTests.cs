@@ -1,6 +1,6 @@
+using Fabric.Compatibility.Agent;
 using Fabric.Contracts;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Simulation;
 

@@ -1,5 +1,5 @@
+using Fabric.Compatibility.Agent;
 using Fabric.Messages;
-using Fabric.Node.Compatibility.OvsCni;
 
 namespace Fabric.Simulation;
 

@@ -1,4 +1,4 @@
-using Fabric.Entities;
+using Fabric.Services;
 
 namespace Fabric.Simulation;
 

@@ -1,5 +1,6 @@
 using Fabric.Cli;
 using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 
 namespace Fabric.Ui.Tests.Journals;

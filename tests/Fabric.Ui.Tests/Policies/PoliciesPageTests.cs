@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Bunit;
 using Fabric.Cli;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Ui.Policies;
 using Fabric.Ui.State;
 using Fabric.Ui.Tests.Reach;

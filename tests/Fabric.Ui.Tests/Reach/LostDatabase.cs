@@ -1,5 +1,6 @@
 using Fabric.History.Tests;
 using Fabric.Messages;
+using Fabric.Policy;
 using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Tests.Reach;
@@ -54,7 +55,7 @@ internal sealed class LostDatabase : IAsyncDisposable
         return new PoliciesChanged(because,
             [
                 new PolicyRule(1, s_policy, "ingress[0]", PolicyDirection.Ingress, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, [Everybody],
-                    [PolicyPort.Parse($"tcp/{port}")]),
+                    [PortRange.Parse($"tcp/{port}")]),
             ],
             [], [new PeerSetChanged(Everybody, [PolicyPeer.Parse(Everybody)], [])], [],
             [new PodPolicies("default", "db", null, false, true, false, [new AppliedRule(1)]) { IngressPolicies = [s_policy] }], []);

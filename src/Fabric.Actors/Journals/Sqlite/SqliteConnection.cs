@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Fabric.Actors;
 
 /// <summary>One connection to one file; used by one thread at a time.</summary>
-internal sealed unsafe class SqliteConnection : IDisposable
+public sealed unsafe class SqliteConnection : IDisposable
 {
     private readonly SqliteHandle _handle;
     private readonly List<SqliteStatement> _statements = [];
@@ -152,7 +152,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
 }
 
 /// <summary>A database connection; closed when the last statement on it is finalized (sqlite3_close_v2).</summary>
-internal sealed class SqliteHandle : SafeHandleZeroOrMinusOneIsInvalid
+public sealed class SqliteHandle : SafeHandleZeroOrMinusOneIsInvalid
 {
     public SqliteHandle() : base(ownsHandle: true)
     {

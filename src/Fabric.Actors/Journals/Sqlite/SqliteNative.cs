@@ -7,7 +7,7 @@ namespace Fabric.Actors;
 /// Bind and column calls take raw handles and skip the garbage collector's transition, because they are short and frequent. Calls that can touch the
 /// disk or wait do not skip it.
 /// </remarks>
-internal static unsafe partial class SqliteNative
+public static unsafe partial class SqliteNative
 {
     public const int Ok = 0, Busy = 5, Locked = 6, NoMemory = 7, ReadOnly = 8, Interrupt = 9, IoError = 10, Corrupt = 11, Full = 13,
         CannotOpen = 14, NotADatabase = 26, Row = 100, Done = 101;

@@ -9,7 +9,7 @@ namespace Fabric.Actors;
 /// Belongs to its connection and to one thread at a time. Bound text is not copied: it lies in a pinned buffer of the statement,
 /// or is pinned where it is, until <see cref="Reset"/>.
 /// </remarks>
-internal sealed unsafe class SqliteStatement : IDisposable
+public sealed unsafe class SqliteStatement : IDisposable
 {
     private readonly SqliteConnection _connection;
     private readonly SqliteStatementHandle _owner;
@@ -144,7 +144,7 @@ internal sealed unsafe class SqliteStatement : IDisposable
 }
 
 /// <summary>A prepared statement.</summary>
-internal sealed class SqliteStatementHandle : SafeHandleZeroOrMinusOneIsInvalid
+public sealed class SqliteStatementHandle : SafeHandleZeroOrMinusOneIsInvalid
 {
     public SqliteStatementHandle() : base(ownsHandle: true)
     {

@@ -1,9 +1,31 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
+/// <summary>An agent with BGP off needs it too, to withdraw what an earlier one advertised.</summary>
 public sealed class BgpAgentFeature : AgentFeature
 {
-    public override HostCleanup CleanupOf(RawOptions options) => BgpFeature.Cleanup(options);
+    public override IEnumerable<OptionSpec> Options => BgpOptions.Specs;
+
+    public static IContribution[] ForAgent() => [.. BgpFeature.ForJournals(), new BgpAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(BgpOptions.Read(values));
+
+    public override void CheckOptions(NodeOptions options, OptionValues values)
+    {
+        if (options.Bgp.Speaker != BgpSpeakerKind.Off)
+            values.FailWithoutKubernetes(options, "bgp", "BGPAdvertisements are objects of Kubernetes");
+    }
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddBgp(options.Bgp);
+
+    /// <summary>FRR's sockets, and its configuration with the peers' passwords.</summary>
+    public override HostCleanup CleanupOf(RawOptions options) => new()
+    {
+        RemoveFiles = () => FrrFiles.Remove(options.Text("bgp-dir")!),
+        Folders = [options.Text("bgp-dir")!],
+    };
 }

@@ -1,11 +1,9 @@
 using Fabric.Agent.Base;
-using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
-using Fabric.Node.Bgp.Frr;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Withdraws what an agent with other BGP options has left. A node that has never advertised a route costs nothing.</summary>
 internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimeProvider time, AgentLog log) : IAgentPart

@@ -1,10 +1,8 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using Fabric.Messages;
-using Fabric.Node.Bgp.Objects;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Works out which peers get a route with which attributes, once for each combination of advertisements.</summary>
 /// <param name="peers">Null if the host's own daemon has the sessions.</param>

@@ -6,14 +6,12 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
-using Fabric.Node.Addresses;
-using Fabric.Node.Bgp.Objects;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Gathers what a node's BGP configuration follows from. Lives on the event loop.</summary>
 internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterPlaces addresses,
@@ -39,17 +37,17 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         if (ovs.IsConnected)
             _ovsSeenAt = time.GetTimestamp();
         // After a boot, no route may attract traffic before the bridge has its flows.
-        _hasForwarded |= reconciler.IsInStep && (options.Services != ServiceScope.All || state.Services.AreRead);
+        _hasForwarded |= reconciler.IsInStep && (options.Services != ServiceScope.All || state.ServiceProxy?.AreRead == true);
         if (!_hasForwarded || objects.Read() is not { } read || own.Current is not { } node || state.Bridge.Configured is not { } bridge)
             return null;
-        var needsServices = read.Advertisements.Any(a => a.Kinds.Any(kind => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.EgressIP)))
+        var needsServices = read.Advertisements.Any(a => a.Kinds.Any(kind => kind.IsOfService()))
             || node.Metadata.Annotations?.Keys.Any(key => key.StartsWith("kube-router.io/peer", StringComparison.Ordinal)) == true;
         var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
         if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
             return null;
         if ((_underlay.Bridge != bridge || _hasHostChanged) && !TryReadHost(bridge))
             return null;
-        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Egress, addresses.Addresses,
+        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Outbound, addresses.Addresses,
             standing.Removal is not null ? "this node was removed from the cluster"
             : standing.IsDrained ? "this node is drained"
             : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses);

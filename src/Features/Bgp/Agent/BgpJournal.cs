@@ -3,10 +3,8 @@ using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Records what the speaker has been told and what it reports. Lives on the event loop.</summary>
 internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, AgentLog log)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The settings of one BGP session.</summary>
 /// <param name="Address">Null for an unnumbered session, which has <paramref name="Interface"/>.</param>

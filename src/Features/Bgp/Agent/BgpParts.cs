@@ -1,14 +1,10 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Agent.Features;
-using Fabric.Agent.Options;
-using Fabric.Node.Bgp.Frr;
-using Fabric.Node.Bgp.Objects;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
-internal static class BgpFeature
+internal static class BgpParts
 {
     /// <summary>This node advertises its pod CIDRs and the cluster's virtual IPs to routers, if the options ask for it.</summary>
     public static IServiceCollection AddBgp(this IServiceCollection services, BgpOptions options)
@@ -22,11 +18,4 @@ internal static class BgpFeature
             .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>()
             .AddSingleton<BgpStatus>().AddFacts<BgpStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<BgpStatus>());
     }
-
-    /// <summary>FRR's sockets, and its configuration with the peers' passwords.</summary>
-    public static HostCleanup Cleanup(RawOptions raw) => new()
-    {
-        RemoveFiles = () => FrrFiles.Remove(raw.Text("bgp-dir")!),
-        Folders = [raw.Text("bgp-dir")!],
-    };
 }

@@ -1,18 +1,17 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Bgp.Objects;
+using Fabric.VirtualIps;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>All that a node's BGP configuration follows from. Its parts are immutable, so equal inputs need no new plan.</summary>
 /// <param name="Subnets">Those of the node's underlay addresses.</param>
 /// <param name="Pools">The pools, and their addresses that are in use; null until they have been read, if no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
-    ServiceAddresses Services, EgressState Egress, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses);
+    ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses);
 
 /// <summary>What a node's BGP speaker is to do.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>

@@ -4,11 +4,11 @@ using System.Security.Cryptography;
 using System.Text;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
+using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Bgp.Objects;
-using Fabric.Node.Services.Health;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Decides a node's sessions and routes. Pure; an instance makes one plan.</summary>
 internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
@@ -57,7 +57,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
             && !(services.Contains(address)
                 ? services[address].Any(use => use.Routable.Annotated is not null
                     || inputs.Objects.Advertisements.Any(a => Selects(a, use.Routable.Kind, address) && a.ServiceSelector?.Matches(use.Labels) != false))
-                : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKind.EgressIP, address))));
+                : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKinds.Outbound, address))));
     }
 
     /// <summary>FRR takes the first global IPv6 address that it has seen on the session's interface, which may be a virtual IP.</summary>
@@ -103,11 +103,10 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     private IEnumerable<BgpCandidate> OwnCandidates() =>
     [
         .. from cidr in inputs.HasPodCidrs ? inputs.Bridge.PodCidrs : []
-           select new BgpCandidate(cidr, BgpRouteKind.PodCIDR, $"Node {options.NodeName}", Selecting(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
-        .. from way in inputs.Egress.Ways.Values
-           from exit in way.Exits
-           where exit.Node == options.NodeName
-           select new BgpCandidate(Host(exit.Address), BgpRouteKind.EgressIP, $"EgressAddress {way.Name}", Selecting(BgpRouteKind.EgressIP, exit.Address)),
+           select new BgpCandidate(cidr, BgpRouteKind.PodCIDR, $"Node {options.NodeName}",
+               Selecting(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
+        .. from held in inputs.Outbound?.HeldBy(options.NodeName) ?? []
+           select new BgpCandidate(Host(held.Address), BgpRouteKinds.Outbound, held.Owner, Selecting(BgpRouteKinds.Outbound, held.Address)),
     ];
 
     private IEnumerable<BgpCandidate> ServiceCandidates()
@@ -132,9 +131,9 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     }
 
     private string? WhyNotBalanced() =>
-        !options.IgnoresExcludeLabel && inputs.Node.Metadata.Labels?.ContainsKey(NodeObservation.LeftOutLabel) == true
+        !options.VirtualIps.IgnoresExcludeLabel && inputs.Node.Metadata.Labels?.ContainsKey(NodeObservation.LeftOutLabel) == true
             ? $"this node has the label {NodeObservation.LeftOutLabel}"
-        : inputs.Node.Metadata.DeletionTimestamp is not null || HasTaint(ServiceHealth.DeletionTaint) ? "this node is about to be deleted"
+        : inputs.Node.Metadata.DeletionTimestamp is not null || HasTaint(NodeObject.DeletionTaint) ? "this node is about to be deleted"
         : null;
 
     private bool HasTaint(string key) => inputs.Node.Spec?.Taints?.Any(taint => taint.Key == key) == true;
@@ -142,7 +141,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) => [.. _advertisements.Where(a => Selects(a, kind, address))];
 
     private bool Selects(BgpAdvertisement advertisement, BgpRouteKind kind, IpAddress address) => advertisement.Kinds.Contains(kind)
-        && (advertisement.Pools.IsEmpty || kind is not (BgpRouteKind.LoadBalancerIP or BgpRouteKind.EgressIP)
+        && (advertisement.Pools.IsEmpty || !kind.IsOfPool()
             || PoolsOf(address).Any(advertisement.Pools.Contains));
 
     /// <summary>The pools that have an address now. An address stays in use when its pool shrinks or goes, and then still counts as that pool's.</summary>

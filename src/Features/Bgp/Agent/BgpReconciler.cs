@@ -3,9 +3,8 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Keeps the speaker's sessions and routes as the cluster's objects ask for, and the journal as the speaker is.</summary>
 /// <remarks>The speaker comes first, so a full disk withholds no route. Lives on the event loop; planning and the speaker's calls do not.</remarks>

@@ -1,14 +1,11 @@
 using Fabric.Agent.Endpoints;
-using Fabric.Entities;
-using Fabric.History;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>BGP in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
 internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) : IFactSource, IMetricSource
 {
-    private const string Condition = "BGPEstablished";
+    private const string Condition = BgpFeature.Condition;
 
     public NodeFacts AddTo(NodeFacts facts)
     {
@@ -25,7 +22,8 @@ internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) :
     {
         var bgp = facts.State.Bgp;
         metrics.Set("fabric_bgp_speaker_up", "1 if the agent can configure the BGP speaker.", reconciler.SpeakerFault is null);
-        metrics.Set("fabric_bgp_session_up", "1 if the BGP session is established.", "peer", bgp.Sessions.Values.Select(s => (s.Name, s.IsEstablished ? 1d : 0)));
+        metrics.Set("fabric_bgp_session_up", "1 if the BGP session is established.", "peer",
+            bgp.Sessions.Values.Select(s => (s.Name, s.IsEstablished ? 1d : 0)));
         metrics.Set("fabric_bgp_routes_learned", "Routes that this node has accepted from a BGP peer.", "peer",
             bgp.Sessions.Values.Select(s => (s.Name, (double)s.LearnedCount)));
         metrics.Set("fabric_bgp_routes_advertised", "Routes that this node advertises.", "kind",
@@ -38,7 +36,7 @@ internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) :
 /// <param name="reconciler">Null if BGP is off.</param>
 internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = null) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new(AdminPaths.Bgp, AnswerAsync, "at")];
+    public IEnumerable<AdminRoute> Routes => [new(BgpFeature.Path, AnswerAsync, "at")];
 
     private async Task AnswerAsync(AdminRequest request)
     {
@@ -46,6 +44,6 @@ internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = n
             ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpAnswers.Of(past.At, [])), request.Aborted)
             : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler is null ? ["BGP is off: set the option bgp to frr or kernel"]
                 : reconciler.Unselected is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
-        await request.WriteAsync(answer, AdminJson.Default.BgpAnswer);
+        await request.WriteAsync(answer, BgpAnswerJson.Default.BgpAnswer);
     }
 }

@@ -3,7 +3,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>A global address of one of the host's interfaces.</summary>
 /// <param name="IsVirtual">Whether it is a virtual IP that this node announces at present.</param>
@@ -21,7 +21,7 @@ internal sealed record HostAddress(string Device, IpAddress Address, Cidr Subnet
                from found in same
                let address = IpAddress.From(found.Address)
                orderby found.ValidFor is not null, address
-               select new HostAddress(device, address, new Cidr(address, found.PrefixLength), FloatingAddress.Is(found)),
+               select new HostAddress(device, address, new Cidr(address, found.PrefixLength), ManagedAddress.Is(found)),
         ];
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>What tells routers this node's routes. It outlives the agent.</summary>
 /// <remarks>Called off the event loop, one call at a time. Failures are <see cref="BgpSpeakerException"/>.</remarks>

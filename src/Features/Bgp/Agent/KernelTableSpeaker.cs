@@ -5,9 +5,8 @@ using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Keeps the routes in a kernel table that no rule looks up, from which the host's own routing daemon redistributes them.</summary>
 /// <remarks>They lead to the gateway device, so they go with it.</remarks>

@@ -4,9 +4,8 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Node.Bgp.Objects;
 
-namespace Fabric.Node.Bgp;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The Services' addresses, and where they have endpoints.</summary>
 internal sealed record ServiceAddresses(ImmutableSortedDictionary<ObjectKey, RoutableService> Services, ImmutableDictionary<ObjectKey, SliceSummary> Slices)

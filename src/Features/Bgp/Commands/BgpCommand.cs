@@ -2,10 +2,9 @@ using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
-using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Bgp;
 
 /// <summary><c>fabric bgp [ADDRESS]</c></summary>
 internal static class BgpCommand
@@ -15,7 +14,7 @@ internal static class BgpCommand
     public static Command Make(CommonOptions common)
     {
         var of = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
-        var command = new StateCommand<BgpAnswer>(common, AdminPaths.Bgp, () => AdminJson.Default.BgpAnswer,
+        var command = new StateCommand<BgpAnswer>(common, BgpFeature.Path, () => BgpAnswerJson.Default.BgpAnswer,
             (past, _, _) => Task.FromResult(BgpAnswers.Of(past.At, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
         {
             Select = (parsed, answer) => parsed.GetValue(of) is { } text ? Select(answer, text) : answer,

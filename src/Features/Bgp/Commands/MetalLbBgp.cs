@@ -3,8 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Fabric.Kubernetes;
+using Fabric.VirtualIps;
 
-namespace Fabric.Cli;
+namespace Fabric.Bgp;
 
 /// <summary>The specs of Fabric's BGPPeers and BGPAdvertisements for those of MetalLB.</summary>
 /// <remarks>Each method throws a <see cref="FormatException"/> if there is no equivalent.</remarks>

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Entities;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Bgp;
 
 /// <summary>What this node's BGP speaker has been told, and what it has reported. No event has a password.</summary>
 public abstract record BgpEvent : FeatureEvent
@@ -37,7 +39,8 @@ public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, Immutab
 /// <param name="Reason">Why it is not established.</param>
 /// <param name="Bfd">up, down or init; null without BFD.</param>
 /// <param name="Learned">The first <see cref="MaxLearned"/> of the routes that the node has accepted.</param>
-public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uint LocalAsn, string State, string? Reason, string? Bfd,
+public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uint LocalAsn, [property: Redact(Sensitive.Identifier)] string State,
+    string? Reason, [property: Redact(Sensitive.Identifier)] string? Bfd,
     int LearnedCount, ImmutableArray<Cidr> Learned, DateTimeOffset Since)
 {
     public const string Established = "Established", Unknown = "Unknown";
@@ -52,12 +55,12 @@ public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uin
 
 /// <param name="Because">The object whose address it is, such as <c>Service shop/web</c>.</param>
 /// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
-public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, string Because, uint Export)
+public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, [property: Redact(Sensitive.Description)] string Because, uint Export)
 {
     public override string ToString() => $"{Prefix} of {Because}";
 }
 
-public sealed record BgpWithdrawal(Cidr Prefix, string Because)
+public sealed record BgpWithdrawal(Cidr Prefix, [property: Redact(Sensitive.Description)] string Because)
 {
     public override string ToString() => $"{Prefix} ({Because})";
 }
@@ -98,3 +101,13 @@ public enum BgpRouteKind
 [JsonSerializable(typeof(BgpSessionChanged))]
 [JsonSerializable(typeof(BgpRoutesChanged))]
 public sealed partial class BgpJson : JsonSerializerContext;
+
+public static class BgpRouteKinds
+{
+    /// <summary>The kind of the addresses of <see cref="IOutboundAddresses"/>.</summary>
+    public const BgpRouteKind Outbound = BgpRouteKind.EgressIP;
+
+    public static bool IsOfPool(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or Outbound;
+
+    public static bool IsOfService(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or Outbound);
+}

@@ -1,6 +1,8 @@
-namespace Fabric.Messages;
+using Fabric.Messages;
 
-public sealed class BgpEvents : FeatureEvents
+namespace Fabric.Bgp;
+
+internal sealed class BgpEvents : FeatureEvents
 {
     public override string StreamKind => BgpEvent.StreamKind;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Bgp;
 
 /// <summary><c>/v1/bgp</c>: this node's BGP sessions, and the routes that it advertises.</summary>
 /// <param name="Conditions">What is wrong at present. An answer about the past has none.</param>
@@ -9,3 +11,8 @@ public sealed record BgpAnswer(DateTimeOffset At, NodeName Node, ImmutableArray<
 
 /// <param name="Object">Whose address it is, such as <c>Service shop/web</c>.</param>
 public sealed record BgpRouteEntry(Cidr Prefix, BgpRouteKind Kind, string Object, ImmutableArray<string> Advertisements, ImmutableArray<BgpTarget> Targets);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(BgpAnswer))]
+public sealed partial class BgpAnswerJson : JsonSerializerContext;

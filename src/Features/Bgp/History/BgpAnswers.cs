@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
-using Fabric.Messages;
+using Fabric.History;
 
-namespace Fabric.History;
+namespace Fabric.Bgp;
 
 public static class BgpAnswers
 {

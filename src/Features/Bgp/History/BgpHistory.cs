@@ -1,7 +1,8 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Bgp;
 
 /// <summary>BGP in <c>diff</c>, and in <c>why</c> for an address.</summary>
 internal sealed class BgpHistory : IDiffSource, IAddressSource

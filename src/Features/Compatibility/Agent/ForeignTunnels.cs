@@ -6,7 +6,7 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What an object says about a node of another network plugin.</summary>
 /// <param name="Tunnel">It has a key, and the plugin's name as its uid. Null if the node needs none or can't have one.</param>

@@ -1,18 +1,28 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
+/// <summary>Sends the packets of selected pods to the node that holds their egress IP, and translates them there.</summary>
 public sealed class EgressAgentFeature : AgentFeature
 {
     public override CauseRule Causes => EgressPlan.Causes;
 
+    public static IContribution[] ForAgent() => [.. EgressFeature.ForJournals(), new EgressAgentFeature()];
+
     public override IFlowSource NewFlowSource(NodeOptions options) => new EgressPlan(options.NoMasqueradeCidrs);
 
     public override HostFeature NewHostSetup(NodeOptions options) => EgressHostSetup.Of;
+
+    public override void AddServices(IServiceCollection services, NodeOptions options)
+    {
+        if (options.Kubernetes is not null)
+            services.AddEgress();
+    }
 
     public override HostCleanup CleanupOf(RawOptions options) => new() { RemoveRoutes = host => EgressRoutes.Reconcile(host, []) };
 }

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>An egress object as a node knows it.</summary>
 /// <param name="Pods">Whom it selects.</param>

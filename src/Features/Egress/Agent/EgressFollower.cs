@@ -3,10 +3,9 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Keeps the journal's <see cref="EgressState"/> equal to what the cluster's egress objects mean for this node's pods.</summary>
 /// <remarks>

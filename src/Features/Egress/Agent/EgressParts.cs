@@ -4,17 +4,16 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Cluster.Egress;
-using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
+using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
-internal static class EgressFeature
+internal static class EgressParts
 {
     /// <summary>The reason of the Event on a pod for which an egress object can do nothing.</summary>
     private const string PodConfined = "FabricNoEgress";

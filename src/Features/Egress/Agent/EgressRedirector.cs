@@ -1,14 +1,13 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Egress;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are absent.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Cluster;
-using Fabric.Cluster.Egress;
-using Fabric.Messages;
-using Fabric.Node.Addresses;
-using Fabric.Policy;
+using Fabric.Kubernetes.Pods;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>The cluster's egress objects as this node knows them. Used on the event loop.</summary>
 public interface IEgressSource
@@ -37,7 +35,7 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
         [
             .. egresses.Objects.Values.Select(o => new EgressObject(
                 new EgressWay(o.Number, o.Name, [.. held[o.Uid].Select(a => new EgressExit(a, places.Places.GetValueOrDefault(a)?.Node))]),
-                PeerSelector.Parse(o.Pods).Scope!, o.Since)),
+                SelectorText.ReadScope(o.Pods), o.Since)),
         ], [.. addresses.Held.Where(h => !h.Value.Any(use => egresses.Find(use.Holder.Uid) is not null)).Select(h => h.Key)]);
     }
 }

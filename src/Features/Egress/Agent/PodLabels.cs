@@ -3,10 +3,10 @@ using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>The labels of this node's pods and of namespaces, from the Kubernetes API. Lives on the event loop.</summary>
 /// <remarks>Nothing is asked while nobody needs them. The pods come from the watch that the agent has anyway.</remarks>

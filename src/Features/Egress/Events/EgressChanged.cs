@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Egress;
 
 /// <summary>A change of how a node's pods leave the cluster: under which egress objects' addresses, and which nodes have these.</summary>
 /// <param name="Because">What led to it, as a sentence: "EgressAddress billing changed".</param>
@@ -11,11 +12,11 @@ namespace Fabric.Messages;
 /// <param name="Pods">What now holds for these pods.</param>
 /// <param name="FreedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
-    string Because,
+    [property: Redact(Sensitive.Description)] string Because,
     ImmutableArray<EgressWay> Ways,
     ImmutableArray<EgressNumber> RemovedWays,
     ImmutableArray<PodEgress> Pods,
-    ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
     /// All addresses of Services that the cluster has given, in order. They are not outside, and the pods' own node leads there. Null if they have not changed.
@@ -50,7 +51,7 @@ public sealed record EgressChanged(
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="Exits">One for each family of which it has an address. In another family its pods do not leave.</param>
-public sealed record EgressWay(EgressNumber Number, string Name, ImmutableArray<EgressExit> Exits)
+public sealed record EgressWay(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";

@@ -1,8 +1,23 @@
-namespace Fabric.Messages;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-public sealed class EgressEvents : FeatureEvents
+namespace Fabric.Egress;
+
+internal sealed class EgressEvents : FeatureEvents
 {
     public override string StreamKind => EgressChanged.StreamKind;
 
     public override void AddNodeEvents(EventCatalog.Builder events) => events.AddObserved("egress-changed/1", EgressJson.Default.EgressChanged, level: 2);
+
+    public override void AddClusterEvents(EventCatalog.Builder events) => events
+        .Add("egress-set/1", EgressEventJson.Default.EgressSet, level: 2)
+        .Add("egress-removed/1", EgressEventJson.Default.EgressRemoved, level: 2)
+        .Add("egress-numbers-rested/1", EgressEventJson.Default.EgressNumbersRested, level: 2);
 }
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(EgressEvent.EgressSet))]
+[JsonSerializable(typeof(EgressEvent.EgressRemoved))]
+[JsonSerializable(typeof(EgressEvent.EgressNumbersRested))]
+internal sealed partial class EgressEventJson : JsonSerializerContext;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Egress;
 
 /// <summary>
 /// The number of an EgressAddress object in the cluster. It is on the wire: a pod's packet to the outside has it in the tunnel's key when it goes to the
@@ -25,7 +26,7 @@ public readonly record struct EgressNumber : IComparable<EgressNumber>, ICompara
     public ushort Value { get; }
 
     /// <summary>The tunnel's key of packets to the outside.</summary>
-    public Vni Key => new(Vni.OfEgressAnswers.Value | Value);
+    public Vni Key => new(EgressLayout.AnswerKey.Value | Value);
 
     public static EgressNumber Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not a number from {Min} to {Max}");

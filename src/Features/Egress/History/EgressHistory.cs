@@ -1,12 +1,13 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Egress;
 
 /// <summary>Egress IPs in <c>why</c>, <c>diff</c> and <c>ports</c>.</summary>
 internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
 {
-    public FlowKind Kind => FlowKind.Egress;
+    public FlowKind Kind => EgressFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) =>
         [EgressChanged.Stream(node), .. state.Egress.Ways.Values.Select(w => w.Owner)];
@@ -15,6 +16,13 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     {
         EgressWay.OwnerKind => $"EgressAddress {owner.Key}",
         EgressChanged.StreamKind => "egress addresses",
+        _ => null,
+    };
+
+    public string? NameOfTable(PipelineTable table) => table switch
+    {
+        EgressLayout.RedirectTable => "EgressRedirect",
+        EgressLayout.AddressTable => "EgressAddress",
         _ => null,
     };
 
@@ -38,8 +46,18 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     public bool? IsAbout(IEvent e, string subject) => e is not EgressChanged change ? null
         : change.Ways.Select(w => w.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.FreedPods).Contains(subject);
 
-    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) =>
+    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => EgressProperties.OfPort.AddTo(entry,
         port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.Of(pod)?.Number is { } number
-            ? entry with { Egress = state.Egress.Ways.GetValueOrDefault(number) }
-            : entry;
+            ? state.Egress.Ways.GetValueOrDefault(number) : null);
+}
+
+public static class EgressProperties
+{
+    internal static AnswerProperty<EgressWay> OfPort => new("egress", EgressJson.Default.EgressWay);
+
+    extension(PortEntry port)
+    {
+        /// <summary>The EgressAddress by which the pod leaves the cluster; null: it leaves under its node's address.</summary>
+        public EgressWay? Egress => OfPort.Of(port);
+    }
 }

@@ -1,17 +1,17 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.Egress;
 
 /// <summary>Egress IPs in <c>trace</c>.</summary>
 internal sealed class EgressTrace : ITraceStep
 {
-    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end switch
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends) => end switch
     {
-        JourneyEnd.Dropped dropped when Refusal(dropped.Node, dropped.Verdict, packet) is { } reason => dropped with { Reason = reason },
+        JourneyEnd.Dropped dropped when Refusal(dropped.Node, dropped.Verdict, packet) is { } reason => dropped with { Explanation = new(reason) },
         JourneyEnd.ToHost host when ToHost(host.Node, packet) is { } onward => host with { Onward = onward },
         JourneyEnd.LeftFor left when ToPeer(left.Node, packet) is { } onward => left with { Onward = onward },
         _ => end,
@@ -21,7 +21,7 @@ internal sealed class EgressTrace : ITraceStep
     {
         // The sender's MAC was only a mark for the host, which replies to the virtual router.
         JourneyEnd.ToHost host when ToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
-        JourneyEnd.LeftFor when new Vni((uint)sent[OxmField.TunId]).IsOfEgress => reply.With(OxmField.TunId, Vni.OfEgressAnswers.Value),
+        JourneyEnd.LeftFor when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.AnswerKey.Value),
         _ => reply,
     };
 
@@ -29,20 +29,20 @@ internal sealed class EgressTrace : ITraceStep
     private static string? ToHost(PastNode node, Packet packet)
     {
         var sender = (ulong)packet[OxmField.EthSrc];
-        return (sender & ~(ulong)EgressNumber.Max) == VirtualMac.OfAllEgress.Bits ? Words(node, (ushort)(sender & EgressNumber.Max), packet) : null;
+        return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? Words(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>The same of a packet that a node sends to the one with the object's address.</summary>
     private static string? ToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];
-        return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsOfEgress ? Words(node, (ushort)(key & EgressNumber.Max), packet) : null;
+        return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? Words(node, (ushort)(key & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>Why a pod does not leave the cluster, if a flow of egress objects drops its packet; else null.</summary>
     private static string? Refusal(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
     {
-        if (dropped.Flow is not { } flow || !Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != FlowKind.Egress)
+        if (dropped.Flow is not { } flow || !Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != EgressFeature.FlowKind)
             return null;
         if (flow.Table == (byte)PipelineTable.Forward)
             return "it is not known yet whether an EgressAddress selects the pod";

@@ -59,7 +59,7 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
             values.Fail("encryption", "the userspace datapath sends its tunnels past the kernel's WireGuard; set --datapath-type system");
         if (IsOn && options.OverlayPort >= Port && options.OverlayPort <= LastPort)
             values.Fail("wireguard-port", $"WireGuard needs the ports {Port} to {LastPort}, and the overlay has {options.OverlayPort}");
-        if (Mode == EncryptionMode.Strict && (options.HasFlannelPeers || options.HasVSwitchPeers))
+        if (Mode == EncryptionMode.Strict && options.HasForeignPeers)
             values.Fail("encryption-strict", "nodes that run flannel or k-vswitch can't encrypt; finish the migration first");
     }
 

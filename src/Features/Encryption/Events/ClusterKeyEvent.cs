@@ -16,7 +16,8 @@ public abstract record ClusterKeyEvent : IEvent
     /// <param name="Port">The first of its UDP ports.</param>
     /// <param name="Keys">The newest is last.</param>
     /// <param name="IsStrict">Whether it refuses plaintext, or is about to.</param>
-    public sealed record KeysPublished(NodeName Node, string NodeUid, int Port, ImmutableArray<WireGuardKey> Keys, bool IsStrict) : ClusterKeyEvent
+    public sealed record KeysPublished(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, int Port, ImmutableArray<WireGuardKey> Keys,
+        bool IsStrict) : ClusterKeyEvent
     {
         public bool Equals(KeysPublished? other) => other is not null
             && (Node, NodeUid, Port, IsStrict) == (other.Node, other.NodeUid, other.Port, other.IsStrict) && Keys.SequenceEqual(other.Keys);

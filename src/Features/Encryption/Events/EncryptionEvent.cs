@@ -39,7 +39,8 @@ public sealed record EncryptionInterrupted(string Finding, DateTimeOffset Since,
 /// <param name="Port">The first of its UDP ports.</param>
 /// <param name="Keys">The newest is last.</param>
 /// <param name="Session">The keys with which packets to it are encrypted; null if they are not.</param>
-public sealed record EncryptionPeer(NodeName Peer, string PeerUid, int Port, ImmutableArray<WireGuardKey> Keys, SessionKeys? Session)
+public sealed record EncryptionPeer(NodeName Peer, [property: Redact(Sensitive.Uid)] string PeerUid, int Port, ImmutableArray<WireGuardKey> Keys,
+    SessionKeys? Session)
 {
     public bool Equals(EncryptionPeer? other) => other is not null
         && (Peer, PeerUid, Port, Session) == (other.Peer, other.PeerUid, other.Port, other.Session) && Keys.SequenceEqual(other.Keys);

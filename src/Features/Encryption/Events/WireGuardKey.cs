@@ -5,6 +5,7 @@ namespace Fabric.Encryption;
 
 /// <summary>A Curve25519 public key, in Base64 as <c>wg</c> prints it.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<PublicKey>))]
+[Redact(Sensitive.No)]
 public readonly record struct PublicKey : ITextValue<PublicKey>
 {
     public const int Bytes = 32;

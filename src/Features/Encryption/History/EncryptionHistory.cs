@@ -3,7 +3,6 @@ using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.Encryption;
 
@@ -25,7 +24,7 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
         : node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
             ? packet.With(OxmField.PktMark, DecryptedMark.Value) : packet.With(OxmField.PktMark, 0);
 
-    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) => end switch
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends) => end switch
     {
         JourneyEnd.LeftFor { Peer: { } peer, Path.IsTunneled: true } left => left.Node.State.Encryption.ProtectionOf(peer) switch
         {
@@ -35,7 +34,7 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
             _ => end,
         },
         JourneyEnd.Dropped { Verdict.Flow: { } flow } dropped when Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == Kind =>
-            dropped with { Reason = "strict encryption accepts other nodes' pod traffic only through WireGuard" },
+            dropped with { Explanation = new("strict encryption accepts other nodes' pod traffic only through WireGuard") },
         _ => end,
     };
 

@@ -3,7 +3,7 @@ using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Ovs.Unixctl;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Reads the three sources of connections, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)

@@ -1,6 +1,7 @@
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Connections that differ only in their source ports, as the datapath reports them.</summary>
 /// <param name="Zone">Their conntrack zone; 0 is the host's.</param>

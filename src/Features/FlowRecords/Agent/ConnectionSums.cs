@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Sums up what the datapath reports until it is named. Its size is limited whatever the traffic. One thread at a time.</summary>
 /// <param name="inside">The pod and Service CIDRs.</param>

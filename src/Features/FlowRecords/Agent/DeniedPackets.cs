@@ -1,10 +1,9 @@
 using System.Threading.Channels;
 using Fabric.Messages;
-using Fabric.Node.Connections;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
+using Fabric.Policy.Agent;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Counts the packets that policies drop. Conntrack never has their connections.</summary>
 /// <remarks><see cref="Take"/> may be called on any thread, the rest on one at a time.</remarks>
@@ -17,7 +16,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
     private static readonly TimeSpan s_attempt = TimeSpan.FromSeconds(70);
 
     private readonly Channel<(PacketIn Packet, DateTimeOffset At)> _waiting = Channel.CreateBounded<(PacketIn, DateTimeOffset)>(MaxWaiting);
-    private HashSet<(ushort, PolicyConnection, ushort)> _attempts = [], _earlierAttempts = [];
+    private HashSet<(ushort, ConnectionTuple, ushort)> _attempts = [], _earlierAttempts = [];
     private DateTimeOffset _attemptsSince;
     private ulong? _meterDrops;
     private bool _isMeterDue = true;

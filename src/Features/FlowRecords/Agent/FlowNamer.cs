@@ -1,7 +1,8 @@
 using Fabric.Messages;
-using Fabric.Node.Connections;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Adds the names that must be requested: those of other nodes' pods, and of kube-proxy's Services. Lives on the event loop.</summary>
 /// <param name="services">Null without Kubernetes.</param>

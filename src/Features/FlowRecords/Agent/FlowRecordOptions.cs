@@ -1,18 +1,25 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Messages;
-using Microsoft.AspNetCore.WebUtilities;
+using Fabric.Agent.Options;
 
-namespace Fabric.Agent.Options;
+namespace Fabric.FlowRecords.Agent;
 
 /// <param name="MaxEvents">The conntrack events in a second above which they are sampled.</param>
-public sealed record FlowRecordOptions(Retention Retention, int MaxEvents, ImmutableArray<FlowExportTarget> Exports)
+public sealed record FlowRecordOptions(bool IsOn, Retention Retention, int MaxEvents, ImmutableArray<FlowExportTarget> Exports)
 {
-    /// <returns>Null if flow records are off.</returns>
-    internal static FlowRecordOptions? Read(RawOptions raw, ICollection<string> errors)
+    public static OptionSpec[] Specs =>
+    [
+        new("flow-records", "on|off", "Record the connections of this node's pods, for fabric observe, the web UI and exports.", "on"),
+        new("flow-records-retention", "TIME", "How long flow records are kept.", "7d"),
+        new("flow-records-size", "SIZE", "The size above which the oldest flow records are dropped early.", "256MiB"),
+        new("flow-records-rate", "N", "The conntrack events per second above which flow records are sampled. A connection has two to six.", "50000"),
+        new("flow-export", "URL[,…]", "Where to send flow records: file:///PATH, ipfix://HOST[:PORT], or an OTLP collector's http(s) URL.", ""),
+    ];
+
+    internal static FlowRecordOptions Read(OptionValues values)
     {
-        var (values, exports) = (new OptionValues(raw, errors), ImmutableArray.CreateBuilder<FlowExportTarget>());
-        foreach (var text in raw.Text("flow-export")!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        var exports = ImmutableArray.CreateBuilder<FlowExportTarget>();
+        foreach (var text in values.Raw.Text("flow-export")!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             try
             {
@@ -20,64 +27,22 @@ public sealed record FlowRecordOptions(Retention Retention, int MaxEvents, Immut
             }
             catch (FormatException e)
             {
-                errors.Add($"{raw.Source("flow-export")}: {e.Message}");
+                values.Fail("flow-export", e.Message);
             }
         }
-        var options = new FlowRecordOptions(values.RetentionOf("flow-records"), values.Number("flow-records-rate", 10, 1_000_000), exports.ToImmutable());
-        if (values.OneOf("flow-records", "on", "off") == "on")
-            return options;
-        if (exports.Count > 0)
-            errors.Add($"{raw.Source("flow-export")}: there is nothing to export; set --flow-records on");
-        return null;
+        var options = new FlowRecordOptions(
+            values.IsOn("flow-records"), values.RetentionOf("flow-records"), values.Number("flow-records-rate", 10, 1_000_000), exports.ToImmutable());
+        if (!options.IsOn && exports.Count > 0)
+            values.Fail("flow-export", "there is nothing to export; set --flow-records on");
+        return options;
     }
 }
 
-public enum FlowExportFormat
+public static class FlowRecordOptionsAccess
 {
-    JsonLines,
-    Ipfix,
-    Otlp,
-}
-
-/// <summary>A destination of <c>--flow-export</c>.</summary>
-/// <param name="Url">With its default port and path, and without the filter.</param>
-public sealed record FlowExportTarget(FlowExportFormat Format, Uri Url, TrafficFilter Filter)
-{
-    private const int IpfixPort = 4739;
-
-    public string Name => Url.ToString().TrimEnd('/');
-
-    /// <exception cref="FormatException">The text is no destination; the message says what to write.</exception>
-    public static FlowExportTarget Parse(string text)
+    extension(NodeOptions options)
     {
-        // Uri takes a path for a file URL, but then does not see its query.
-        if (!Uri.TryCreate(text.StartsWith('/') ? $"file://{text}" : text, UriKind.Absolute, out var url) || FormatOf(url) is not { } format)
-            throw new FormatException($"'{text}' is not file:///PATH, ipfix://HOST[:PORT] or the http:// or https:// URL of an OTLP collector");
-        if (url.UserInfo.Length > 0)
-            throw new FormatException($"the URL of {url.Host} must not hold credentials: set OTEL_EXPORTER_OTLP_HEADERS");
-        var query = QueryHelpers.ParseQuery(url.Query);
-        if (query.FirstOrDefault(q => !TrafficFilter.Parameters.Contains(q.Key) || q.Value.Count > 1).Key is { } unknown)
-            throw new FormatException($"'{text}' can't filter by '{unknown}' so: give each of {string.Join(", ", TrafficFilter.Parameters)} at most once");
-        var plain = new UriBuilder(url) { Query = "" };
-        if (format == FlowExportFormat.Ipfix && url.Port < 0)
-            plain.Port = IpfixPort;
-        if (format == FlowExportFormat.Otlp && url.AbsolutePath == "/")
-            plain.Path = "/v1/logs";
-        try
-        {
-            return new FlowExportTarget(format, plain.Uri, TrafficFilter.Parse(name => query.GetValueOrDefault(name)));
-        }
-        catch (TrafficFilterException e)
-        {
-            throw new FormatException($"in '{text}', {e.Message}", e);
-        }
+        /// <summary>Null if flow records are off.</summary>
+        public FlowRecordOptions? FlowRecords => options.Of<FlowRecordOptions>() is { IsOn: true } records ? records : null;
     }
-
-    private static FlowExportFormat? FormatOf(Uri url) => url switch
-    {
-        { Scheme: "file", Host: "" } when !url.AbsolutePath.EndsWith('/') => FlowExportFormat.JsonLines,
-        { Scheme: "ipfix", Host.Length: > 0, Port: not 0, AbsolutePath: "/" } => FlowExportFormat.Ipfix,
-        { Scheme: "http" or "https" } => FlowExportFormat.Otlp,
-        _ => null,
-    };
 }

@@ -4,14 +4,13 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Connections;
-using Fabric.Node.Traffic.Export;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
-internal static class TrafficFeature
+internal static class FlowRecordParts
 {
     /// <summary>Flow records, their export and their metrics, as far as the options ask for them.</summary>
     public static IServiceCollection AddFlowRecords(this IServiceCollection services, NodeOptions options)
@@ -28,7 +27,8 @@ internal static class TrafficFeature
         }
         if (!records.Exports.IsEmpty)
             services.AddExports(options.NodeName, records);
-        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddFacts<TrafficRecorder>();
+        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddFacts<TrafficRecorder>()
+            .AddSingleton<IConnectionRecords>(s => s.GetRequiredService<TrafficRecorder>());
     }
 
     private static void AddExports(this IServiceCollection services, NodeName node, FlowRecordOptions records) => services

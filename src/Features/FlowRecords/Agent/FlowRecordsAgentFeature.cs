@@ -1,11 +1,26 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Traffic;
+using Fabric.Messages;
+using Fabric.Policy.Agent;
+using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
+/// <summary>Sums conntrack events and dropped packets into flow records, and stores and exports them.</summary>
 public sealed class FlowRecordsAgentFeature : AgentFeature
 {
+    public override IEnumerable<OptionSpec> Options => FlowRecordOptions.Specs;
+
+    public static IContribution[] ForAgent() => [.. FlowRecordsFeature.ForJournals(), new FlowRecordsAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values)
+    {
+        var records = FlowRecordOptions.Read(values);
+        return options.With(records).With(options.Policy with { CopiesAllDrops = records.IsOn });
+    }
+
     public override HostFeature NewHostSetup(NodeOptions options) => _ => new TrafficHostSetup(options.FlowRecords is not null);
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddFlowRecords(options);
 }

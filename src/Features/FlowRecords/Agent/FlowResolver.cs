@@ -1,17 +1,19 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Node.Connections;
 using Fabric.Policy;
+using Fabric.Policy.Agent;
+using Fabric.Services;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>What the event loop knows of the node at one moment. Immutable.</summary>
 internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited)
 {
     /// <summary>The node's pods as policies see them; none while policies are off.</summary>
-    public ImmutableArray<PolicyPod> PolicyPods { get; init; } = [];
+    public ImmutableArray<PodInfo> PolicyPods { get; init; } = [];
 }
 
 /// <summary>Turns the datapath's sums into flow records, with what this node knows by itself. One thread at a time.</summary>
@@ -19,7 +21,7 @@ internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(Networ
 /// A connection to a Service has up to three conntrack entries on a node. The one that translates it has both the Service and the endpoint, so it
 /// becomes the record, and the others are skipped.
 /// </remarks>
-/// <param name="notMasqueraded">Destinations for which no egress IP is used.</param>
+/// <param name="notMasqueraded">Destinations for which a pod keeps its own source address.</param>
 internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasqueraded)
 {
     // Bits of ct_mark, as in ConntrackLayout.
@@ -78,7 +80,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
         };
-        flow = flow with { EgressIp = isDefault && key.DroppedAt is null && flow.HasEndpoint ? EgressIpOf(flow) : null };
+        flow = flow with { OutboundSource = isDefault && key.DroppedAt is null && flow.HasEndpoint ? OutboundSourceOf(flow) : null };
         return WithVerdicts(flow, key, sum.Counts, from);
     }
 
@@ -100,7 +102,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
     {
-        var connection = new PolicyConnection(key.Source, key.Target, key.Protocol, key.Port);
+        var connection = new ConnectionTuple(key.Source, key.Target, key.Protocol, key.Port);
         var isExempt = flow.IsExempt;
         flow = flow with
         {
@@ -125,15 +127,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         key.Zone == ConntrackLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
             ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
 
-    private IpAddress? EgressIpOf(TrafficFlow flow)
-    {
-        var (egress, target) = (_now.State.Egress, flow.Target.Address);
-        if (egress.IsEmpty || !IsOwnPod(flow.Source) || flow.Target.Kind != TrafficEndKind.External
-            || notMasqueraded.Any(cidr => cidr.Contains(target)))
-            return null;
-        return egress.Pods.GetValueOrDefault(flow.Source.ToString())?.Number is { } number
-            ? egress.Ways.GetValueOrDefault(number)?.ExitOf(target.IsV6)?.Address : null;
-    }
+    private IpAddress? OutboundSourceOf(TrafficFlow flow) =>
+        IsOwnPod(flow.Source) && flow.Target is { Kind: TrafficEndKind.External, Address: var target } && !notMasqueraded.Any(cidr => cidr.Contains(target))
+            ? _now.State.Outbound?.AddressOf(flow.Source.ToString(), target.IsV6) : null;
 
     private TrafficEnd Find(NetworkName? network, IpAddress address) => _now.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
 

@@ -2,7 +2,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Names the rule for a connection at one of this node's pods, by the evaluation that <c>explain drop</c> uses. One thread at a time.</summary>
 internal sealed class FlowVerdicts
@@ -22,7 +22,7 @@ internal sealed class FlowVerdicts
     }
 
     /// <returns>Null if no policy selects the pod in this direction.</returns>
-    public TrafficRuling? Of(TrafficEnd pod, NetworkName? network, PolicyDirection direction, PolicyConnection connection)
+    public TrafficRuling? Of(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection)
     {
         if (pod is not { Namespace: { } ns, Pod: { } name } || connection.Source.Bits == 0 || connection.Target.Bits == 0)
             return null;
@@ -36,9 +36,10 @@ internal sealed class FlowVerdicts
     }
 
     /// <summary>For a packet that was dropped. The policies may have changed since, or its address may be one of too many.</summary>
-    public TrafficRuling OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, PolicyConnection connection) =>
+    public TrafficRuling OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
         Of(pod, network, direction, connection) is { Verdict: TrafficVerdict.Denied } ruling ? ruling : s_unexplained;
 
     private static TrafficRuling Describe(TrafficVerdict verdict, PolicyRuling ruling) =>
-        new(verdict, ruling.Reason, ruling.Rule?.Policy.ToString() ?? (ruling.Isolating.IsEmpty ? null : string.Join(", ", ruling.Isolating)), ruling.Rule?.Part);
+        new(verdict, ruling.Reason, ruling.Rule?.Policy.ToString() ?? (ruling.Isolating.IsEmpty ? null : string.Join(", ", ruling.Isolating)),
+            ruling.Rule?.Part);
 }

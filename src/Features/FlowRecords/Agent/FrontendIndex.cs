@@ -1,7 +1,8 @@
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Services;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Finds the Service that the bridge serves at an address and port. One thread at a time.</summary>
 internal sealed class FrontendIndex
@@ -42,7 +43,7 @@ internal sealed class FrontendIndex
             yield return (address.Address, frontend.Protocol, frontend.Port);
         if (frontend.NodePort != 0)
             yield return (Unspecified(frontend.IsV6), frontend.Protocol, frontend.NodePort);
-        foreach (var portal in new[] { ServicePortal.Of(frontend), ServicePortal.Of(frontend, isRestricted: true) })
+        foreach (var portal in new[] { frontend.Portal(), frontend.Portal(isRestricted: true) })
             yield return (portal.Address, frontend.Protocol, portal.Port);
     }
 

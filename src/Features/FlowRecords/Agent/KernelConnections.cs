@@ -5,7 +5,7 @@ using Fabric.Linux.Conntrack;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>
 /// Counts the connections in the kernel's conntrack table: those of the kernel datapath, and those that the host translates. One thread at a time.

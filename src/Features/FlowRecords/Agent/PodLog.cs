@@ -1,20 +1,19 @@
-using Fabric.History;
-using Fabric.Messages;
+using Fabric.Kubernetes.Pods;
 using Fabric.Policy;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Decides when a pod is stored beside the flow records, so that a policy test can evaluate it after it is gone. One thread at a time.</summary>
 internal sealed class PodLog
 {
     private static readonly TimeSpan s_renewal = TimeSpan.FromMinutes(1);
 
-    private Dictionary<PolicyPod, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
+    private Dictionary<PodInfo, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
     private Dictionary<string, SeenPod> _due = [];
 
-    public void Observe(IEnumerable<PolicyPod> pods, DateTimeOffset now)
+    public void Observe(IEnumerable<PodInfo> pods, DateTimeOffset now)
     {
-        var stored = new Dictionary<PolicyPod, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
+        var stored = new Dictionary<PodInfo, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
         foreach (var pod in pods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
         {
             if (!_stored.TryGetValue(pod, out var at) || now - at >= s_renewal)

@@ -5,7 +5,7 @@ using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>The names of the Services that kube-proxy serves. It watches Services only once a name is needed. Lives on the event loop.</summary>
 internal sealed class ServiceNames : IAgentPart

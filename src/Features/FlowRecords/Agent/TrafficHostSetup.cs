@@ -2,7 +2,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Nftables;
 
-namespace Fabric.Datapath.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Lets the kernel's conntrack count the packets and bytes of new connections, for flow records.</summary>
 public sealed record TrafficHostSetup(bool IsOn) : IHostSetup

@@ -1,8 +1,9 @@
 using Fabric.Agent.Endpoints;
 using Fabric.Messages;
+using Fabric.Policy;
 using Prometheus;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Traffic by namespace and verdict, and the losses of flow records. Lives on the event loop.</summary>
 internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IMetricSource

@@ -5,12 +5,13 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Receives each batch of flow records, on the event loop. It must not wait.</summary>
 internal interface ITrafficListener
@@ -20,7 +21,7 @@ internal interface ITrafficListener
 
 /// <summary>Keeps the node's flow records: collects connections, names them, and passes the sums to the store and the listeners.</summary>
 /// <remarks>Lives on the event loop, and reads and writes off it. Forwarding never depends on it.</remarks>
-internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
+internal sealed class TrafficRecorder : IAgentPart, IFactSource, IConnectionRecords, IDisposable
 {
     /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
@@ -56,7 +57,7 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IDisposable
         _denied = new DeniedPackets(_sums, token => MeterDropsAsync(ovs, token), time);
         _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, options.OvsRunDir, time), _denied, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
-        _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords.Retention, time, log);
+        _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
         ovs.PacketReceived += _denied.Take;
     }
 

@@ -1,10 +1,8 @@
 using Fabric.Actors;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.History;
-using Fabric.Messages;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>The admin route of <c>fabric observe</c>.</summary>
 /// <param name="recorder">Null if flow records are off.</param>

@@ -1,9 +1,9 @@
 using Fabric.Actors;
 using Fabric.Datapath;
-using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>The agent's file of flow records. A failure costs records, and never stops the agent. One thread at a time, off the event loop.</summary>
 internal sealed class TrafficStore(string path, NodeName node, Retention retention, TimeProvider time, AgentLog log) : IDisposable

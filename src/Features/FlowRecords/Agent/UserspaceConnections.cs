@@ -2,7 +2,7 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.Unixctl;
 
-namespace Fabric.Node.Traffic;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Counts the connections of the userspace datapath by comparing listings. It has neither events nor counters. One thread at a time.</summary>
 /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
@@ -51,7 +51,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, string runDirect
         var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, asked) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
         var isNew = present.Add(id) && !_known.Contains(id) && !isBaseline;
         // Without counters, a lasting UDP flow shows only as an open one.
-        var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PolicyPort.Udp;
+        var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PortRange.Udp;
         if (!isNew && !isOpen)
             return;
         var key = new ConnectionKey((ushort)c.Zone, c.Protocol, source, target, entry.ResponderPort)

@@ -3,10 +3,9 @@ using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
-using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>The flow records of several nodes, merged and filtered.</summary>
 /// <param name="Records">Oldest first.</param>

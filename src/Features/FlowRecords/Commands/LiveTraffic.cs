@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>
 /// Follows traffic by repeating one query and reporting how its sums have grown. So a connection counts once, whichever node reports it first.

@@ -4,10 +4,10 @@ using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
-using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary><c>fabric observe</c></summary>
 internal sealed class ObserveCommand(CommonOptions common)
@@ -154,8 +154,9 @@ internal sealed class ObserveCommand(CommonOptions common)
         var nodes = new[] { record.Flow.Source.Node, record.Flow.Target.Node, record.Node }.OfType<NodeName>().Distinct().ToArray();
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         journals = journals.Length > 0 ? journals : await FetchedJournals.FetchAsync(agent, nodes, null, cancellationToken);
-        return await FabricCommand.InvokeAsync(
-            [.. TrafficWords.Why(record), "-o", parsed.GetValue(common.Output)!, .. journals.SelectMany(path => new[] { "--journal", path })], null);
+        return await parsed.RootCommandResult.Command
+            .Parse([.. TrafficWords.Why(record), "-o", parsed.GetValue(common.Output)!, .. journals.SelectMany(path => new[] { "--journal", path })])
+            .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, cancellationToken);
     }
 
     private TrafficFilter FilterIn(ParseResult parsed)

@@ -1,8 +1,9 @@
 using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>The journals and support bundles that <c>observe --journal</c> names, with the flow records beside them.</summary>
 internal sealed class OfflineTraffic : IDisposable

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>NetworkPolicies that allow the recorded traffic of a namespace's workloads, and isolate them against the rest.</summary>
 /// <param name="Notes">Where the policies are wider than the traffic, or leave some of it out.</param>
@@ -124,7 +125,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         return pods.Concat(addresses.Select(address => new Peer(null, null, new Cidr(address, isOpen ? 0 : address.Width)))).Distinct();
     }
 
-    private static string ProtocolOf(byte protocol) => protocol switch { PolicyPort.Tcp => "TCP", PolicyPort.Udp => "UDP", _ => "SCTP" };
+    private static string ProtocolOf(byte protocol) => protocol switch { PortRange.Tcp => "TCP", PortRange.Udp => "UDP", _ => "SCTP" };
 
     /// <summary>A flow as one of its pods sees it.</summary>
     private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);

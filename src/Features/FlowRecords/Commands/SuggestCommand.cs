@@ -4,8 +4,9 @@ using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary><c>fabric policy suggest -n NAMESPACE</c></summary>
 internal sealed class SuggestCommand(CommonOptions common)
@@ -62,7 +63,7 @@ internal sealed class SuggestCommand(CommonOptions common)
     /// <summary>The last day's pods. An agent that follows no policies does not know them, and the flow records then have to do.</summary>
     private static async Task<List<SeenPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
     {
-        var (path, json, pods) = ($"{AdminPaths.Connections}?most=0", AdminJson.Default.ConnectionsAnswer, new List<SeenPod>());
+        var (path, json, pods) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<SeenPod>());
         var others = NodeQuestion.AskEach(agent, NodeQuestion.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
         try
         {

@@ -1,15 +1,13 @@
 using Fabric.CommandLine.Output;
-using Fabric.History;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>Flow records as tables.</summary>
 internal static class TrafficView
 {
     public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextWriter output)
     {
-        string[] more = isVerbose ? ["FIRST", "FROM", "TO", "EGRESS IP", "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
+        string[] more = isVerbose ? ["FIRST", "FROM", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
         // The reason comes last: a terminal may cut it.
         var table = new Table(["LAST", "SOURCE", "TARGET", "SERVICE", "PORT", "CONNECTIONS", "BYTES", .. more, "VERDICT", "BECAUSE"]);
         foreach (var r in records)
@@ -17,7 +15,7 @@ internal static class TrafficView
             var f = r.Flow;
             string?[] details = !isVerbose ? [] :
             [
-                Words.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.EgressIp?.ToString(), f.Network?.Value,
+                Words.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.OutboundSource?.ToString(), f.Network?.Value,
                 r.Counts.TotalPackets == 0 ? null : TrafficWords.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
             ];
             table.Add([Words.Time(r.Last, now), $"{f.Source}", TrafficWords.Target(f), f.Service?.ToString(), PortOf(f), TrafficWords.Connections(r.Counts),

@@ -1,8 +1,9 @@
 using System.Globalization;
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>How the command and the web UI word flow records.</summary>
 internal static class TrafficWords

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Fabric.CommandLine.Output;
-using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.FlowRecords;
 
 /// <summary>Finds label selectors that select a workload's future pods too, and no pod of another workload.</summary>
 internal sealed class WorkloadSelectors

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
 /// <param name="Records">Denied and audited flows first, then the largest. They include flows that match the filter only after merging.</param>
@@ -16,25 +17,10 @@ public sealed record TrafficAnswer(
 /// <param name="Last">The time of the minute's last denied packet.</param>
 public readonly record struct DeniedMinute(DateTimeOffset Last, long Connections);
 
-/// <summary><c>/v1/pod-names</c>, for other agents: the pods that have the addresses in <c>address</c>, or had them in the last minutes.</summary>
-/// <param name="Pods">Of those with the same address, the newest first.</param>
-public sealed record PodNamesAnswer(ImmutableArray<PodName> Pods)
-{
-    public const string Path = "/v1/pod-names";
-}
-
-/// <param name="Network">Null for the default network.</param>
-public sealed record PodName(NetworkName? Network, TrafficEnd Pod)
-{
-    /// <summary>For how long the pod has not had the address; null if it has it. No two clocks need to agree on that.</summary>
-    public TimeSpan? GoneFor { get; init; }
-}
-
 /// <summary>As in <see cref="AdminJson"/>, every property is always present.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(TrafficAnswer))]
-[JsonSerializable(typeof(PodNamesAnswer))]
 public sealed partial class TrafficJson : JsonSerializerContext;
 
 /// <summary>The stored form of a flow leaves out what is null.</summary>

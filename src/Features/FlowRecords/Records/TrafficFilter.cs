@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary>Selects flows. All given conditions must hold; a name may match either end.</summary>
 public sealed record TrafficFilter
@@ -92,7 +94,7 @@ public sealed record TrafficFilter
         && (Pod is null || end.Pod is not null && (IsCalled(Pod, end.ToString()) || IsCalled(Pod, end.WorkloadName)));
 
     private static bool HasAddress(TrafficFlow flow, Cidr block) => block.Contains(flow.Source.Address) || block.Contains(flow.Target.Address)
-        || flow.Service?.Address is { } service && block.Contains(service) || flow.EgressIp is { } egress && block.Contains(egress);
+        || flow.Service?.Address is { } service && block.Contains(service) || flow.OutboundSource is { } outbound && block.Contains(outbound);
 
     private static bool IsCalled(string asked, string? name) =>
         name is not null && (asked == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(asked));

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary>What the connections of one flow record have in common: everything except the source port. Its JSON is a storage format.</summary>
 /// <param name="Target">For a connection to a Service, the endpoint.</param>
@@ -17,7 +19,8 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     /// <summary>The source address that the endpoint sees, if a node has masqueraded the client of a Service.</summary>
     public IpAddress? TranslatedSource { get; init; }
 
-    public IpAddress? EgressIp { get; init; }
+    [JsonPropertyName(OutboundSourceName.Json)]
+    public IpAddress? OutboundSource { get; init; }
 
     /// <summary>The result of the source's policies; null if none selects it.</summary>
     public TrafficRuling? Egress { get; init; }
@@ -44,9 +47,9 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     [JsonIgnore]
     public string ProtocolName => Protocol switch
     {
-        PolicyPort.Tcp => "tcp",
-        PolicyPort.Udp => "udp",
-        PolicyPort.Sctp => "sctp",
+        PortRange.Tcp => "tcp",
+        PortRange.Udp => "udp",
+        PortRange.Sctp => "sctp",
         1 or 58 => "icmp",
         _ => Protocol.ToString(CultureInfo.InvariantCulture),
     };
@@ -56,50 +59,10 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     public string PortName => Port == 0 ? ProtocolName : string.Create(CultureInfo.InvariantCulture, $"{ProtocolName}/{Port}");
 }
 
-/// <summary>The source or target of a flow, with the names that it had at the time.</summary>
-/// <param name="Address">The unspecified address stands for the external addresses beyond a node's limit.</param>
-/// <param name="Node">The node itself, or the pod's node.</param>
-public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName? Node = null)
-{
-    public string? Namespace { get; init; }
-
-    public string? Pod { get; init; }
-
-    /// <summary>The name of the pod's Deployment, StatefulSet, DaemonSet, Job or CronJob; otherwise the pod's own.</summary>
-    public string? Workload { get; init; }
-
-    /// <summary>The labels that identify the workload, as a selector: <c>app=web,component=api</c>.</summary>
-    public string? Labels { get; init; }
-
-    /// <summary>True for a pod whose name the recording node could not find out.</summary>
-    [JsonIgnore]
-    public bool IsUnnamed => Kind == TrafficEndKind.Pod && Pod is null;
-
-    [JsonIgnore]
-    public string WorkloadName => Workload is null ? ToString() : $"{Namespace}/{Workload}";
-
-    public override string ToString() => Pod is not null ? $"{Namespace}/{Pod}"
-        : Kind == TrafficEndKind.Node ? $"node {Node}"
-        : Address.Bits == 0 ? "other addresses" : $"{Address}";
-}
-
-[JsonConverter(typeof(JsonStringEnumConverter<TrafficEndKind>))]
-public enum TrafficEndKind
-{
-    [JsonStringEnumMemberName("external")]
-    External,
-
-    [JsonStringEnumMemberName("pod")]
-    Pod,
-
-    [JsonStringEnumMemberName("node")]
-    Node,
-}
-
 /// <summary>The Service that the client connected to.</summary>
 /// <param name="Name"><c>namespace/name</c>; null if the node did not know it.</param>
 /// <param name="Address">Null if the datapath no longer had it: for denied connections and for external clients.</param>
-public sealed record TrafficService(string? Name, IpAddress? Address, ushort Port)
+public sealed record TrafficService([property: Redact(Sensitive.Service)] string? Name, IpAddress? Address, ushort Port)
 {
     public override string ToString() => Name ?? $"{Address}";
 }
@@ -122,4 +85,10 @@ public enum TrafficVerdict
 
     [JsonStringEnumMemberName("denied")]
     Denied,
+}
+
+/// <summary>What <see cref="TrafficFlow.OutboundSource"/> is called in each output.</summary>
+public static class OutboundSourceName
+{
+    public const string Json = "egressIp", Column = "EGRESS IP", Otlp = "flow.egress_ip";
 }

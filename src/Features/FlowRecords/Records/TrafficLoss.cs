@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary>A time range in which a node's flow records are incomplete or estimated.</summary>
 /// <param name="Count">Its unit depends on the kind.</param>

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary>A query for a node's flow records.</summary>
 /// <param name="Until">Null: now.</param>

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.FlowRecords;
 
 /// <summary>A flow record: the sums of a flow's connections over a time range.</summary>
 /// <param name="Node">The node that recorded it. If both nodes did, the one that gave the verdict.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Messages;
 using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>A node's flow records of the last day as its policies saw them: the connections that passed, by addresses and port.</summary>
 public static class RecordedConnections
@@ -38,7 +38,7 @@ public static class RecordedConnections
     /// <summary>A pod's successor may have its name, so the addresses are part of the key.</summary>
     public static string KeyOf(SeenPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
 
-    private static IEnumerable<PolicyConnection> AsPoliciesSee(TrafficFlow flow)
+    private static IEnumerable<ConnectionTuple> AsPoliciesSee(TrafficFlow flow)
     {
         var (source, target) = (flow.Source, flow.Target);
         // The unspecified address stands for many external ones.
@@ -46,12 +46,12 @@ public static class RecordedConnections
             yield break;
         if (flow.TranslatedSource is not { } translated || target.Kind != TrafficEndKind.Pod)
         {
-            yield return new PolicyConnection(source.Address, target.Address, flow.Protocol, flow.Port);
+            yield return new ConnectionTuple(source.Address, target.Address, flow.Protocol, flow.Port);
             yield break;
         }
-        yield return new PolicyConnection(translated, target.Address, flow.Protocol, flow.Port);
+        yield return new ConnectionTuple(translated, target.Address, flow.Protocol, flow.Port);
         if (source.Kind == TrafficEndKind.Pod && flow.Service is { Address: { } service } asked)
-            yield return new PolicyConnection(source.Address, service, flow.Protocol, asked.Port);
+            yield return new ConnectionTuple(source.Address, service, flow.Protocol, asked.Port);
     }
 
     /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Fabric.Actors;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>The SQLite file with a node's flow records. docs/journal-format.md describes it.</summary>
 public static class TrafficFile

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>Joins the records of several nodes, so that a connection counts once.</summary>
 /// <remarks>The source's node knows the Service and the egress rule. The target's node knows the ingress rule, and so the final verdict.</remarks>

@@ -4,9 +4,10 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.History.TrafficFile;
+using Fabric.Policy;
+using static Fabric.FlowRecords.TrafficFile;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>Answers queries from a node's file of flow records, also while its agent writes. Any thread.</summary>
 public static class TrafficReader
@@ -45,7 +46,7 @@ public static class TrafficReader
         {
             using var select = connection.PrepareOnce("SELECT json, first FROM pod WHERE last >= ?1");
             for (select.Bind(1, since.ToUnixTimeMilliseconds()); select.Step();)
-                pods.Add(Decode(select.Utf8(0), AdminJson.Default.SeenPod, path) with { First = Time(select.Int64(1)) });
+                pods.Add(Decode(select.Utf8(0), PolicyAnswerJson.Default.SeenPod, path) with { First = Time(select.Int64(1)) });
         }
         return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(begins > 0 ? Time(begins) : null).Min());
     }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
+using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>The sum of the flow records between two groups, such as two workloads.</summary>
 /// <param name="Service">Null for direct connections.</param>

@@ -1,9 +1,9 @@
 using System.Text.Json;
 using Fabric.Actors;
-using Fabric.Messages;
-using static Fabric.History.TrafficFile;
+using Fabric.Policy;
+using static Fabric.FlowRecords.TrafficFile;
 
-namespace Fabric.History;
+namespace Fabric.FlowRecords;
 
 /// <summary>Adds flow records to the sums of their minute and their hour, and keeps the file within its limits. One thread at a time.</summary>
 /// <remarks>Every method throws <see cref="JournalException"/> if SQLite fails.</remarks>
@@ -57,7 +57,7 @@ public sealed class TrafficWriter : IDisposable
         foreach (var pod in pods)
         {
             _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
-                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, AdminJson.Default.SeenPod)).Run();
+                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyAnswerJson.Default.SeenPod)).Run();
         }
         foreach (var record in records)
             Add(record);

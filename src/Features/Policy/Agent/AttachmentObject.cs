@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>A NetworkAttachmentDefinition (k8s.cni.cncf.io/v1), by which Multus attaches pods to further networks: only read.</summary>
 internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spec = null) : IApiObject

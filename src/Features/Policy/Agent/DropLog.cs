@@ -3,11 +3,9 @@ using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Node.Connections;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// Logs what policies drop, with names: the first packet of a kind at once, and once a minute how many more there were. Packets of a kind have the same ends
@@ -121,7 +119,8 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         if (_addresses.Find(network, address) is not { Node: { } node } end)
             return $"{address}";
         return end.Kind == TrafficEndKind.Node ? $"{end}"
-            : node != state.Agent?.Node && await AskAsync(node, network, address, cancellationToken) is { } other ? $"pod {other}" : $"{address} on node {node}";
+            : node != state.Agent?.Node && await AskAsync(node, network, address, cancellationToken) is { } other
+                ? $"pod {other}" : $"{address} on node {node}";
     }
 
     private async Task<string?> AskAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
@@ -161,7 +160,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         return null;
     }
 
-    private readonly record struct Kind(PolicyDirection Direction, uint Network, PolicyConnection Connection);
+    private readonly record struct Kind(PolicyDirection Direction, uint Network, ConnectionTuple Connection);
 
     private sealed class Seen(string reason, long since)
     {

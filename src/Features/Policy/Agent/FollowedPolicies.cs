@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>What an agent follows in the Kubernetes API for all nodes.</summary>
 /// <param name="Fault">Why it may be out of date; or null.</param>

@@ -3,7 +3,7 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Reconcile;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>In place of <see cref="PolicyFollower"/> where no policies are followed: pods that an earlier agent isolated are free again.</summary>
 internal sealed class ForgottenPolicies(NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time) : IAgentPart

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Kubernetes;
 using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>This node's pods as policies see them: labels and ports as the API has them, addresses as the node itself gave them.</summary>
 /// <remarks>
@@ -13,7 +13,7 @@ namespace Fabric.Node.Policies;
 /// </remarks>
 /// <param name="set">Called with each pod that is new or has changed.</param>
 /// <param name="remove">Called with namespace and name of each that is gone.</param>
-internal sealed class OwnPods(TimeProvider time, Action<PolicyPod> set, Action<string, string> remove)
+internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<string, string> remove)
 {
     /// <summary>So long a pod may take from the question for its labels to its port.</summary>
     private static readonly TimeSpan AttachesWithin = Port.AttachWithin + TimeSpan.FromMinutes(1);
@@ -42,7 +42,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PolicyPod> set, Action<s
         public long? AskedAt { get; init; }
 
         /// <summary>What follows from the rest; null while the labels are not known.</summary>
-        public PolicyPod? Seen { get; init; }
+        public PodInfo? Seen { get; init; }
     }
 
     /// <summary>Pods with a port here whose labels are not known.</summary>
@@ -50,7 +50,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PolicyPod> set, Action<s
         _pods.Where(p => p.Value is { IsAttached: true } own && (own.Note is null || own.IsGuess)).Select(p => new PodRef(p.Key.Namespace, p.Key.Name, ""));
 
     /// <summary>The pods whose labels are known.</summary>
-    public IEnumerable<PolicyPod> Known => _pods.Values.Select(own => own.Seen).OfType<PolicyPod>();
+    public IEnumerable<PodInfo> Known => _pods.Values.Select(own => own.Seen).OfType<PodInfo>();
 
     /// <summary>Whether this node has an interface of exactly this pod.</summary>
     public bool IsAttached(PodRef pod) =>
@@ -135,7 +135,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PolicyPod> set, Action<s
     }
 
     /// <summary>The pod as the API has it, without the addresses that this node gives to pods: the ports say who has those.</summary>
-    private PolicyPod? See(Own own) => own.Note?.Seen is not { } seen ? null : seen with
+    private PodInfo? See(Own own) => own.Note?.Seen is not { } seen ? null : seen with
     {
         Addresses = own.Addresses.IsEmpty ? seen.Addresses.RemoveAll(a => _blocks.Any(b => b.Contains(a))) : own.Addresses,
         Networks = own.IsAttached ? seen.Networks : seen.Networks.Clear(),

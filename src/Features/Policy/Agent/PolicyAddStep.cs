@@ -1,7 +1,7 @@
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Delays an ADD until the pod's policies are journalled.</summary>
 internal sealed class PolicyAddStep(PolicyFollower policies) : IAddStep

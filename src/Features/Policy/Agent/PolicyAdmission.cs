@@ -3,12 +3,11 @@ using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Finds the labels of a pod that is being attached, and closes the pod while it is not known which policies select it.</summary>
 /// <remarks>Lives on the event loop.</remarks>

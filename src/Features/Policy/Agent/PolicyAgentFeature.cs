@@ -1,14 +1,36 @@
+using Fabric.Agent.Base;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
+/// <summary>An agent with policies off needs it too, to remove what an earlier one enforced.</summary>
 public sealed class PolicyAgentFeature : AgentFeature
 {
+    public override IEnumerable<OptionSpec> Options => PolicyOptions.Specs;
+
     public override CauseRule Causes => PolicyFlowSource.Causes;
 
-    public override IFlowSource NewFlowSource(NodeOptions options) =>
-        new PolicyFlowSource(options.FlowRecords is not null ? DropCopies.All : options.LoggedDrops != LoggedDrops.Off ? DropCopies.Logged : DropCopies.None);
+    public static IContribution[] ForAgent() => [.. PolicyFeature.ForJournals(), new PolicyAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(PolicyOptions.Read(values));
+
+    public override IFlowSource NewFlowSource(NodeOptions options) => new PolicyFlowSource(options.Policy.DropCopies);
+
+    public override void AddServices(IServiceCollection services, NodeOptions options) =>
+        _ = Enforces(options) ? services.AddPolicies() : services.AddNoPolicies();
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options)
+    {
+        services.AddPart<ListeningPortWatch>().AddPodNames();
+        if (Enforces(options))
+            services.AddPolicyTests();
+        if (Enforces(options) && options.Policy.LoggedDrops != LoggedDrops.Off)
+            services.AddDropLog();
+    }
+
+    private static bool Enforces(NodeOptions options) => options is { Kubernetes: not null, Policy.IsOn: true };
 }

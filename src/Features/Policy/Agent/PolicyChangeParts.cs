@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Divides a large change into several events, so that none keeps the journal and its readers busy for long. Pure.</summary>
 /// <remarks>

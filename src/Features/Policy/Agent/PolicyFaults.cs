@@ -3,9 +3,8 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Says on policies what is wrong with them: by an Event, and on a ClusterNetworkPolicy by a condition too.</summary>
 /// <remarks>

@@ -8,11 +8,10 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Node.Connections;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Keeps the journal's <see cref="PolicyState"/> equal to what the cluster's policies mean for this node's pods.</summary>
 /// <remarks>
@@ -81,7 +80,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
     {
         (_known, _fold, _time, _log) = (pods, fold, time, log);
         var node = options.NodeName;
-        _logged = options.LoggedDrops;
+        _logged = options.Policy.LoggedDrops;
         _journal = WriterOf(host, fold, node);
         _faults = new PolicyFaults(api, node, () => IsSingleton(), time, log);
         _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, log, jitter);
@@ -120,7 +119,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
     public PolicyFacts Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
     /// <summary>This node's pods whose labels are known.</summary>
-    public IEnumerable<PolicyPod> Pods => _own.Known;
+    public IEnumerable<PodInfo> Pods => _own.Known;
 
     /// <summary>The cluster's policies and the labels of its namespaces; null until they have been read.</summary>
     public FollowedPolicies? Followed => _admission.IsKnown
@@ -174,7 +173,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
             await Task.Delay(RetryAfter, time, cancellationToken);
 
         static PoliciesChanged Nothing(PolicyState state) =>
-            new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys]) { AreRead = state.AreRead ? false : null };
+            new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys]) { AreRead = state.AreRead
+                ? false : null };
     }
 
     /// <summary>Follows the cluster's policies until cancelled.</summary>
@@ -323,7 +323,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
         Follow();
     }
 
-    private void Set(PolicyPod pod)
+    private void Set(PodInfo pod)
     {
         _peers.SetOwn(pod);
         Hear($"Pod {pod.Namespace}/{pod.Name} changed", policies => policies.SetPod(pod));

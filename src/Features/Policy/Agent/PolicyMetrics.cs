@@ -1,10 +1,8 @@
 using Fabric.Agent.Endpoints;
-using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Prometheus;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The metrics of network policies.</summary>
 /// <param name="follower">Null if policies are off.</param>

@@ -3,9 +3,8 @@ using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Follows the cluster's policies and namespaces. Lives on the event loop.</summary>
 /// <remarks>

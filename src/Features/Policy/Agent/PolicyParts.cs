@@ -10,13 +10,11 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Messages;
-using Fabric.Node.Connections;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
-internal static class PoliciesFeature
+internal static class PolicyParts
 {
     /// <summary>What the cluster's policies mean for this node's pods. An ADD waits until it is known.</summary>
     public static IServiceCollection AddPolicies(this IServiceCollection services) => services
@@ -38,6 +36,8 @@ internal static class PoliciesFeature
         })
         .AddSingleton<IAddStep, PolicyAddStep>()
         .AddFacts<PolicyFollower>()
+        .AddSingleton(RefusableKind.Of(NetworkPolicyObject.Resource)).AddSingleton(RefusableKind.Of(ClusterNetworkPolicyObject.Resource))
+        .AddSingleton(RefusableKind.Of(MultiNetworkPolicyObject.Resource))
         .AddPolicyStatus();
 
     /// <summary>No policies: what an earlier agent knew of them is forgotten.</summary>
@@ -70,4 +70,12 @@ internal static class PoliciesFeature
             s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Take;
             return drops;
         });
+}
+
+/// <summary>Runs the <see cref="ListeningPortScanner"/>.</summary>
+internal sealed class ListeningPortWatch(NodeFold fold, FlowPlan flows, Reconciler reconciler, OvsSwitch ovs, TimeProvider time) : IAgentPart
+{
+    private readonly ListeningPortScanner _scanner = new(fold, flows, reconciler, ovs.CountFlowsAsync, ListeningPortScanner.Read, time);
+
+    public Task RunAsync(CancellationToken cancellationToken) => _scanner.RunAsync(cancellationToken);
 }

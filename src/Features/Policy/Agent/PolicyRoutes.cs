@@ -3,13 +3,11 @@ using System.Globalization;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Agent.Endpoints;
-using Fabric.History;
-using Fabric.Messages;
-using Fabric.Policy;
+using Fabric.Kubernetes.Pods;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The admin routes for network policies: rules, peers, recorded connections and dry runs.</summary>
 /// <param name="trials">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
@@ -22,10 +20,10 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
 
     public IEnumerable<AdminRoute> Routes =>
     [
-        new(AdminPaths.Policies, PoliciesAsync, "at"),
-        new(AdminPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
-        new(AdminPaths.Connections, ConnectionsAsync, "of", "most"),
-        new(AdminPaths.TestPolicies, DryRunAsync, "delete", "namespace") { Method = HttpMethods.Post },
+        new(PolicyPaths.Policies, PoliciesAsync, "at"),
+        new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
+        new(PolicyPaths.Connections, ConnectionsAsync, "of", "most"),
+        new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace") { Method = HttpMethods.Post },
     ];
 
     internal PolicyFollower? Follower { get; init; }
@@ -39,7 +37,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
         var answer = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => Task.FromResult(past.Policies()), request.Aborted)
             : await PresentAsync(request.Aborted);
-        await request.WriteAsync(answer, AdminJson.Default.PoliciesAnswer);
+        await request.WriteAsync(answer, PolicyAnswerJson.Default.PoliciesAnswer);
     }
 
     private async Task<PoliciesAnswer> PresentAsync(CancellationToken cancellationToken)
@@ -73,7 +71,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
         async Task WriteAsync(IReadOnlyList<PolicyPeersLine> lines)
         {
             foreach (var line in lines)
-                await request.WriteAsync(line, AdminJson.Default.PolicyPeersLine);
+                await request.WriteAsync(line, PolicyAnswerJson.Default.PolicyPeersLine);
             // The first, empty line says that there will be others.
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
@@ -88,7 +86,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
         var of = request.Query["of"].OfType<string>().Select(text => ScopeIn(text)
             ?? throw new AdminException(400, "of must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
         var connections = Connections ?? throw new AdminException(503, Disabled);
-        await request.WriteAsync(await connections.ReadOwnAsync(of, most, request.Aborted), AdminJson.Default.ConnectionsAnswer);
+        await request.WriteAsync(await connections.ReadOwnAsync(of, most, request.Aborted), PolicyAnswerJson.Default.ConnectionsAnswer);
     }
 
     private async Task DryRunAsync(AdminRequest request)
@@ -102,7 +100,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
             var changed = await PoliciesInAsync(request.Context, ns, request.Aborted);
             if (changed.IsEmpty && deleted.IsEmpty)
                 throw new PolicyTrialException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
-            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, request.Aborted), AdminJson.Default.PolicyTestAnswer);
+            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, request.Aborted), PolicyAnswerJson.Default.PolicyTestAnswer);
         }
         catch (PolicyTrialException e)
         {

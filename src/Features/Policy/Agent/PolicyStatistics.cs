@@ -1,9 +1,7 @@
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
-using Fabric.History;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Reads the packet counters of policy flows from Open vSwitch. Lives on the event loop.</summary>
 internal sealed class PolicyStatistics(OvsSwitch ovs)

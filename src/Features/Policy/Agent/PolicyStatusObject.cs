@@ -3,9 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>A ClusterNetworkPolicy's status, in which each network plugin has conditions of its own.</summary>
 internal sealed record PolicyStatusObject(ObjectMeta Metadata, PolicyStatus? Status = null) : IApiObject

@@ -3,9 +3,8 @@ using System.Globalization;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Finds out whether the cluster's Services have addresses of <c>--service-cidr</c>.</summary>
 /// <remarks>

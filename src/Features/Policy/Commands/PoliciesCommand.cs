@@ -2,9 +2,8 @@ using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Sources;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary><c>fabric policies [POD|POLICY]</c></summary>
 internal sealed class PoliciesCommand
@@ -20,7 +19,7 @@ internal sealed class PoliciesCommand
     private PoliciesCommand(CommonOptions common)
     {
         _common = common;
-        _state = new StateCommand<PoliciesAnswer>(common, AdminPaths.Policies, () => AdminJson.Default.PoliciesAnswer,
+        _state = new StateCommand<PoliciesAnswer>(common, PolicyPaths.Policies, () => PolicyAnswerJson.Default.PoliciesAnswer,
             (past, _, _) => Task.FromResult(past.Policies()),
             (answer, parsed, output) => PolicyView.Write(answer, parsed.GetValue(_of), parsed.GetValue(common.Verbose), output))
         {
@@ -43,12 +42,12 @@ internal sealed class PoliciesCommand
         if (parsed.GetValue(_of) is not { } name || _state.IsOfThePast(parsed) || FetchedJournals.AreIn(parsed))
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
-        var (_, answer) = await agent.GetAsync(AdminPaths.Policies, AdminJson.Default.PoliciesAnswer, cancellationToken);
+        var (_, answer) = await agent.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);
         // The name may be that of another node's pod.
         if (PolicySelection.Of(answer, name) is { Pods: [], Rules: [] } && await Subject.Of(name).FindNodeAsync(agent, cancellationToken) is { } node)
         {
             using var other = new AgentClient(parsed.GetValue(_common.AdminSocket)!, node);
-            (_, answer) = await other.GetAsync(AdminPaths.Policies, AdminJson.Default.PoliciesAnswer, cancellationToken);
+            (_, answer) = await other.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);
         }
         await _state.ShowAsync(answer, parsed);
         return ExitCode.Ok;

@@ -3,7 +3,7 @@ using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary><c>fabric policy test -f FILE</c></summary>
 internal sealed class PolicyCommand(CommonOptions common)
@@ -29,14 +29,14 @@ internal sealed class PolicyCommand(CommonOptions common)
     /// <param name="defaultNamespace">Gives the namespace that kubectl apply would take.</param>
     /// <returns>The policies for standard input; null: the arguments are as they were, because they name no file, or are wrong.</returns>
     /// <exception cref="CommandException">A file can't be read, or has something invalid.</exception>
-    public static async Task<(string[] Arguments, byte[]? Input)> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace)
+    public static async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace)
     {
         var common = new CommonOptions();
         var policy = new PolicyCommand(common);
         var root = new RootCommand { common.AdminSocket, common.Output, common.Verbose, common.Node, common.AllNodes, policy.Make((_, _) => { }) };
         var parsed = root.Parse(arguments);
         if (parsed.Errors.Count > 0 || parsed.GetValue(policy._files) is not { Length: > 0 } files)
-            return (arguments, null);
+            return null;
         var ns = parsed.GetResult(policy._namespace) is { Implicit: false } ? parsed.GetValue(policy._namespace)! : await defaultNamespace();
         var found = await PolicyFiles.ReadAsync(files, ns, CancellationToken.None);
         return (
@@ -60,9 +60,7 @@ internal sealed class PolicyCommand(CommonOptions common)
             _files, _deleted, _namespace,
         };
         test.SetAction(RunAsync);
-        var suggest = new SuggestCommand(common).Make();
-        example(suggest, SuggestCommand.Examples);
-        var policy = new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic.") { test, suggest };
+        var policy = new Command("policy", "Tests policies before they are applied, and suggests policies from recorded traffic.") { test };
         string[] lines =
         [
             "fabric policy test -f policy.yaml", "kubectl kustomize overlays/prod | fabric policy test -f -",

@@ -3,9 +3,8 @@ using System.Globalization;
 using System.Text.Json;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
-using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary>The policies in files as kubectl apply takes them.</summary>
 /// <param name="Policies">Each object as JSON.</param>

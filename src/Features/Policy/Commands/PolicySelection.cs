@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary>The part of a node's policies that is about one pod or one policy.</summary>
 internal static class PolicySelection

@@ -1,9 +1,8 @@
 using System.Net.Http.Headers;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary>Which connections of all nodes policies would cut if they were applied.</summary>
 internal static class PolicyTestQuestion
@@ -21,6 +20,6 @@ internal static class PolicyTestQuestion
         var query = string.Join('&', deleted.Select(d => $"delete={Uri.EscapeDataString(d)}").Prepend($"namespace={Uri.EscapeDataString(ns)}"));
         using var body = new ByteArrayContent(files.Policies.IsEmpty ? [] : files.ToJson());
         body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        return await agent.PostAsync($"{AdminPaths.TestPolicies}?{query}", AdminJson.Default.PolicyTestAnswer, cancellationToken, s_within, body);
+        return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyAnswerJson.Default.PolicyTestAnswer, cancellationToken, s_within, body);
     }
 }

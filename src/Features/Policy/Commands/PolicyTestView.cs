@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary>Shows people what policies would do to the connections that the nodes know.</summary>
 internal static class PolicyTestView

@@ -1,9 +1,8 @@
 using System.Globalization;
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Cli;
+namespace Fabric.Policy;
 
 /// <summary>Shows people what policies mean for a node's pods.</summary>
 internal static class PolicyView
@@ -47,7 +46,7 @@ internal static class PolicyView
         return a.Rules.Select(r => (Rule: r, Pods: podsOf[r.Id].Select(h => h.Pod.Key).Distinct())).Concat(Silent(a))
             .OrderBy(r => r.Rule.Tier).ThenBy(r => r.Rule.Order).ThenBy(r => r.Rule.Policy).ThenBy(r => r.Rule.Direction).ThenBy(r => PlaceOf(r.Rule.Part))
             .Select(r => (r.Rule, PolicyWords.Ports(
-                r.Rule.Ports, r.Rule.PortsOfPods, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PolicyPort>().Distinct().Order()), r.Pods));
+                r.Rule.Ports, r.Rule.PortsOfPods, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PortRange>().Distinct().Order()), r.Pods));
     }
 
     private static void Rules(PoliciesAnswer a, bool verbose, TextWriter output)

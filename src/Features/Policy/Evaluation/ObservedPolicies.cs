@@ -1,5 +1,4 @@
 using Fabric.Entities;
-using Fabric.Messages;
 
 namespace Fabric.Policy;
 

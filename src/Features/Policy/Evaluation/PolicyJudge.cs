@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -17,7 +16,7 @@ public sealed class PolicyJudge(PolicyState state)
     public PolicyState State => state;
 
     /// <returns>What is said at the end that the pod is; <see cref="PolicyOutcome.NotSelected"/> if no policy selects it.</returns>
-    public PolicyRuling Judge(PodPolicies pod, PolicyDirection direction, PolicyConnection connection)
+    public PolicyRuling Judge(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         var (outcome, rule) = Decide(pod, direction, connection);
         var ruling = new PolicyRuling(pod, direction, connection, outcome, rule, []);
@@ -29,7 +28,7 @@ public sealed class PolicyJudge(PolicyState state)
     }
 
     /// <summary>The outcome alone, with the rule that decides; null: none does.</summary>
-    internal (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, PolicyConnection connection)
+    internal (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         if (pod.IsClosed)
             return (PolicyOutcome.Closed, null);
@@ -59,10 +58,10 @@ public sealed class PolicyJudge(PolicyState state)
         ? (0, !rule.IsForAll ? 2 : applied.Port is null ? 1 : 0, rule.Id)
         : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
 
-    private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, PolicyConnection connection) =>
+    private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule.Tier == tier && HasPort(r.Rule, r.Applied, connection) && HasPeer(r.Rule, connection, anyPort: false)).Rule;
 
-    private static bool HasPort(PolicyRule rule, AppliedRule applied, PolicyConnection connection) =>
+    private static bool HasPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
         {
             // An egress rule's named ports are with its peers.
@@ -71,7 +70,7 @@ public sealed class PolicyJudge(PolicyState state)
             _ => true,
         };
 
-    private bool HasPeer(PolicyRule rule, PolicyConnection connection, bool anyPort)
+    private bool HasPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
     {
         if (rule.Peers is not { } names)
             return true;
@@ -87,7 +86,7 @@ public sealed class PolicyJudge(PolicyState state)
     }
 
     /// <summary>The rules that would allow the connection if one thing were different: first the port, then the peer.</summary>
-    private ImmutableArray<NearRule> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyConnection connection) =>
+    private ImmutableArray<NearRule> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
     [
         .. (from r in rules
             where r.Rule.Tier == PolicyTier.NetworkPolicy && r.Rule.Peers is not []
@@ -104,7 +103,7 @@ public sealed class PolicyJudge(PolicyState state)
     /// <summary>A set in which single addresses are found at once, however many pods there are.</summary>
     private sealed class PeerIndex
     {
-        private readonly ILookup<IpAddress, PolicyPort?> _single;
+        private readonly ILookup<IpAddress, PortRange?> _single;
         private readonly ImmutableArray<PolicyPeer> _blocks;
 
         public PeerIndex(ImmutableSortedSet<PolicyPeer> set)
@@ -114,10 +113,10 @@ public sealed class PolicyJudge(PolicyState state)
         }
 
         /// <param name="connection">Whose port the peer must have, if the set names ports; null: it need not.</param>
-        public bool Contains(IpAddress address, PolicyConnection? connection) =>
+        public bool Contains(IpAddress address, ConnectionTuple? connection) =>
             _single[address].Any(port => Has(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && Has(p.Port, connection));
 
-        private static bool Has(PolicyPort? port, PolicyConnection? connection) =>
+        private static bool Has(PortRange? port, ConnectionTuple? connection) =>
             port is null || connection is not { } c || port.Value.Contains(c.Protocol, c.Port);
 
         private static bool IsSingle(PolicyPeer peer) => peer.Block.PrefixLength == peer.Block.Network.Width;

@@ -9,7 +9,7 @@ namespace Fabric.Policy;
 /// <param name="Rule">The rule that decided; null if none did.</param>
 /// <param name="Closest">If no rule allows the connection: those that nearly do, the closest first.</param>
 public sealed record PolicyRuling(
-    PodPolicies Pod, PolicyDirection Direction, PolicyConnection Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearRule> Closest)
+    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearRule> Closest)
 {
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
@@ -17,7 +17,7 @@ public sealed record PolicyRuling(
     public ImmutableArray<PolicyRef> Isolating { get; init; } = [];
 
     /// <summary>What the pod asked for, if that is a Service which leads to the <see cref="Connection"/>'s target; else null.</summary>
-    public PolicyConnection? Service { get; init; }
+    public ConnectionTuple? Service { get; init; }
 
     /// <summary>Who decided, in words that go on from "dropped: ".</summary>
     public string Reason => Service is { } service

@@ -15,7 +15,7 @@ public static class PolicyWords
     };
 
     /// <param name="named">The numbers of named ports at the rule's pods; empty: the peers have them, or nobody.</param>
-    public static string Ports(ImmutableArray<PolicyPort>? ports, bool hasPortsOfPods, IEnumerable<PolicyPort> named) =>
+    public static string Ports(ImmutableArray<PortRange>? ports, bool hasPortsOfPods, IEnumerable<PortRange> named) =>
         hasPortsOfPods ? (string.Join(", ", named) is { Length: > 0 } numbers ? numbers : "named ports")
         : ports is { } some ? string.Join(", ", some)
         : "every port";

@@ -51,15 +51,15 @@ public sealed class ServiceJudge(PolicyJudge judge, ImmutableArray<IpAddress> no
     }
 
     /// <summary>Judges any connection, as <see cref="PolicyJudge.Judge"/> does those that are not to such a Service.</summary>
-    public PolicyRuling Judge(PodPolicies pod, PolicyDirection direction, PolicyConnection connection) =>
+    public PolicyRuling Judge(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
         (direction == PolicyDirection.Egress ? JudgeService(pod, connection) : null) ?? judge.Judge(pod, direction, connection);
 
     /// <returns>Null if the connection is to no Service.</returns>
-    private PolicyRuling? JudgeService(PodPolicies pod, PolicyConnection connection)
+    private PolicyRuling? JudgeService(PodPolicies pod, ConnectionTuple connection)
     {
         if (pod.Network is not null || connection.Port == 0)
             return null;
-        var service = new PolicyPeer(new Cidr(connection.Target, connection.Target.Width), new PolicyPort(connection.Protocol, connection.Port));
+        var service = new PolicyPeer(new Cidr(connection.Target, connection.Target.Width), new PortRange(connection.Protocol, connection.Port));
         if (!judge.State.Sets.GetValueOrDefault(ServiceSets.Outside, []).Contains(service) || EndpointsIn(judge.State, service).IsEmpty)
         {
             return !pod.IsClosed && BlocksOf(serviceCidrs, judge.State).Any(block => block.Contains(connection.Target))
@@ -69,6 +69,6 @@ public sealed class ServiceJudge(PolicyJudge judge, ImmutableArray<IpAddress> no
         return judge.Judge(pod, PolicyDirection.Egress, To(connection.Source, endpoint)) with { Outcome = outcome, Service = connection };
     }
 
-    private static PolicyConnection To(IpAddress source, PolicyPeer endpoint) =>
+    private static ConnectionTuple To(IpAddress source, PolicyPeer endpoint) =>
         new(source, endpoint.Block.Network, endpoint.Port!.Value.Protocol, endpoint.Port.Value.First);
 }

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>What policies mean for one pod of the node. A pod that no policy selects has none.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
@@ -10,8 +11,8 @@ namespace Fabric.Messages;
 /// </param>
 /// <param name="IsIngressIsolated">A NetworkPolicy selects it for ingress: what no rule allows is dropped.</param>
 public sealed record PodPolicies(
-    string Namespace,
-    string Name,
+    [property: Redact(Sensitive.Namespace)] string Namespace,
+    [property: Redact(Sensitive.Pod)] string Name,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsClosed,
     bool IsIngressIsolated,
@@ -49,4 +50,4 @@ public sealed record PodPolicies(
 /// <summary>A rule that judges a pod's traffic.</summary>
 /// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
 public readonly record struct AppliedRule(
-    uint Rule, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PolicyPort? Port = null);
+    uint Rule, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PortRange? Port = null);

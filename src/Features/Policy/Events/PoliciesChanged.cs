@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>A change of what the cluster's policies mean for a node's pods.</summary>
 /// <param name="Because">The object's change that led to it, as a sentence: "NetworkPolicy default/db changed".</param>
@@ -10,13 +11,13 @@ namespace Fabric.Messages;
 /// <param name="Pods">What now holds for these pods.</param>
 /// <param name="FreedPods">The keys of pods that no policy selects any more, or that are gone.</param>
 public sealed record PoliciesChanged(
-    string Because,
+    [property: Redact(Sensitive.Description)] string Because,
     ImmutableArray<PolicyRule> Rules,
     ImmutableArray<uint> RemovedRules,
     ImmutableArray<PeerSetChanged> Sets,
-    ImmutableArray<string> RemovedSets,
+    [property: Redact(Sensitive.Selector)] ImmutableArray<string> RemovedSets,
     ImmutableArray<PodPolicies> Pods,
-    ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
     /// True once all of the cluster's policies have been read, so that no policy selects a pod that is in no event; false when the agent stops following
@@ -64,7 +65,7 @@ public sealed record PoliciesChanged(
 
 /// <summary>A change of a set of addresses that rules name.</summary>
 /// <param name="Set">The set's name, which says who is in it: <c>pods app=web in namespace shop</c>, <c>10.0.0.0/8 except 10.1.0.0/16</c>.</param>
-public sealed record PeerSetChanged(string Set, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed);
+public sealed record PeerSetChanged([property: Redact(Sensitive.Selector)] string Set, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

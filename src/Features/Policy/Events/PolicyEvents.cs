@@ -1,6 +1,8 @@
-namespace Fabric.Messages;
+using Fabric.Messages;
 
-public sealed class PolicyEvents : FeatureEvents
+namespace Fabric.Policy;
+
+internal sealed class PolicyEvents : FeatureEvents
 {
     public override string StreamKind => PoliciesChanged.StreamKind;
 

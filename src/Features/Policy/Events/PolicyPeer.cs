@@ -1,13 +1,14 @@
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>
 /// A member of a peer set, written as <c>10.244.1.5/32</c>, or as <c>10.244.1.5/32 tcp/8080</c> where the set is of pods' named ports.
 /// </summary>
 /// <param name="Port">Null: the rule says which ports.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PolicyPeer>))]
-public readonly record struct PolicyPeer(Cidr Block, PolicyPort? Port = null) : IComparable<PolicyPeer>, ITextValue<PolicyPeer>
+public readonly record struct PolicyPeer(Cidr Block, PortRange? Port = null) : IComparable<PolicyPeer>, ITextValue<PolicyPeer>
 {
     public static PolicyPeer Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var result) ? result : throw new FormatException($"'{s}' is not CIDR or CIDR PORT");
@@ -18,10 +19,10 @@ public readonly record struct PolicyPeer(Cidr Block, PolicyPort? Port = null) : 
         var space = s.IndexOf(' ');
         if (!Cidr.TryParse(space < 0 ? s : s[..space], provider, out var block))
             return false;
-        PolicyPort? port = null;
+        PortRange? port = null;
         if (space >= 0)
         {
-            if (!PolicyPort.TryParse(s[(space + 1)..], provider, out var named))
+            if (!PortRange.TryParse(s[(space + 1)..], provider, out var named))
                 return false;
             port = named;
         }

@@ -1,9 +1,12 @@
-namespace Fabric.Messages;
+using Fabric.Messages;
+
+namespace Fabric.Policy;
 
 /// <summary>The object that a rule comes from.</summary>
 /// <param name="Kind">NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy.</param>
 /// <param name="Namespace">Null: the kind is cluster-scoped.</param>
-public sealed record PolicyRef(string Kind, string? Namespace, string Name) : IComparable<PolicyRef>
+public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string? Namespace, string Name)
+    : IComparable<PolicyRef>
 {
     public int CompareTo(PolicyRef? other) => string.CompareOrdinal(ToString(), other?.ToString());
 

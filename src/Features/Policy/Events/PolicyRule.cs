@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>A rule of a policy, as a node applies it to its pods.</summary>
 /// <param name="Id">1 or more. It stands in flows and in connections' labels, so a rule keeps it as long as it exists, also over restarts.</param>
@@ -20,8 +21,8 @@ public sealed record PolicyRule(
     int Order,
     PolicyAction Action,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<string>? Peers,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PolicyPort>? Ports,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: Redact(Sensitive.Selector)] ImmutableArray<string>? Peers,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool HasPortsOfPods = false)
 {
     /// <summary>Whether to log what the rule denies.</summary>

@@ -1,4 +1,4 @@
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>The peer sets by which a node knows the Services whose connections the host sends out of the pods' addresses.</summary>
 public static class ServiceSets

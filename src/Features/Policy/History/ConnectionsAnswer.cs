@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary><c>/v1/connections</c>: the connections that have passed in the last day, from a node's flow records.</summary>
 /// <param name="Since">Since when connections are recorded; null: none has been seen yet.</param>
@@ -29,9 +30,9 @@ public sealed record SeenConnection(
 /// <param name="Addresses">On the default network.</param>
 /// <param name="Attachments">Addresses on further networks, by the network attachments' <c>namespace/name</c>.</param>
 public sealed record SeenPod(
-    string Namespace,
-    string Name,
-    ImmutableSortedDictionary<string, string> Labels,
+    [property: Redact(Sensitive.Namespace)] string Namespace,
+    [property: Redact(Sensitive.Pod)] string Name,
+    [property: Redact(Sensitive.Label, Keys = Sensitive.Identifier)] ImmutableSortedDictionary<string, string> Labels,
     ImmutableArray<IpAddress> Addresses,
     ImmutableSortedDictionary<string, ImmutableArray<IpAddress>> Attachments,
     ImmutableArray<SeenPort> Ports,
@@ -39,4 +40,4 @@ public sealed record SeenPod(
     DateTimeOffset Last);
 
 /// <summary>A container port that has a name.</summary>
-public sealed record SeenPort(string Name, PolicyPort Port);
+public sealed record SeenPort(string Name, PortRange Port);

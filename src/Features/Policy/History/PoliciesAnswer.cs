@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary><c>/v1/policies</c>: what the cluster's policies mean for this node's pods. It has only pods that a policy selects, and their rules.</summary>
 /// <param name="Sets">Who is behind the rules' <see cref="PolicyRuleEntry.Peers"/>, by name.</param>
@@ -68,7 +69,7 @@ public sealed record SelectedPodEntry(
 /// <summary>A rule that judges a pod's traffic.</summary>
 /// <param name="Id">That of the <see cref="PolicyRuleEntry"/>.</param>
 /// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
-public sealed record AppliedRuleEntry(uint Id, PolicyPort? Port);
+public sealed record AppliedRuleEntry(uint Id, PortRange? Port);
 
 /// <summary>One rule, as <see cref="PolicyRule"/> describes it.</summary>
 /// <param name="Part">Where the rule stands in its object: <c>ingress[0]</c>.</param>
@@ -86,7 +87,7 @@ public sealed record PolicyRuleEntry(
     PolicyAction Action,
     NetworkName? Network,
     ImmutableArray<string>? Peers,
-    ImmutableArray<PolicyPort>? Ports,
+    ImmutableArray<PortRange>? Ports,
     bool PortsOfPods,
     long? Packets,
     long? Bytes);
@@ -98,3 +99,12 @@ public sealed record PeerSetEntry(string Name, ImmutableArray<PolicyPeer> Member
 /// <summary>A field of a policy that is invalid or not supported.</summary>
 /// <param name="Value">As it stands in the object.</param>
 public sealed record PolicyFaultEntry(PolicyRef Policy, string Field, string Value, string Message);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(PoliciesAnswer))]
+[JsonSerializable(typeof(PolicyPeersLine))]
+[JsonSerializable(typeof(ConnectionsAnswer))]
+[JsonSerializable(typeof(PolicyTestAnswer))]
+[JsonSerializable(typeof(TracedPolicy))]
+public sealed partial class PolicyAnswerJson : JsonSerializerContext;

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
-using Fabric.Messages;
+using Fabric.History;
 
-namespace Fabric.History;
+namespace Fabric.Policy;
 
 /// <summary>What policies mean for a node's pods.</summary>
 public static class PolicyAnswers
@@ -35,6 +34,8 @@ public static class PolicyAnswers
         PacketCount? Dropped(PodPolicies pod, PolicyDirection direction) =>
             counted?.Pods.TryGetValue(new PodDirection(pod.Key, direction), out var count) == true ? count : null;
     }
+
+    public static PoliciesAnswer Policies(this PastAnswers past) => Policies(past.At, null, [], []);
 }
 
 /// <summary>What Open vSwitch has counted on the flows of policies, since these were made.</summary>

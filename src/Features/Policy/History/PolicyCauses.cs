@@ -1,8 +1,7 @@
 using Fabric.Entities;
-using Fabric.Messages;
-using Fabric.Policy;
+using Fabric.History;
 
-namespace Fabric.History;
+namespace Fabric.Policy;
 
 /// <summary>Finds the change of policies that led to a ruling.</summary>
 internal sealed class PolicyCauses(NodeHistory history)

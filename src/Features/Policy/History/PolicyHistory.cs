@@ -1,17 +1,13 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
-using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
-namespace Fabric.History;
+namespace Fabric.Policy;
 
-/// <summary>Network policies in <c>trace</c>, <c>why</c> and <c>diff</c>. All their flows follow from one stream.</summary>
-internal sealed class PolicyHistory : ITraceStep, IFlowOwner, IDiffSource
+/// <summary>Network policies in <c>why</c> and <c>diff</c>. All their flows follow from one stream.</summary>
+internal sealed class PolicyHistory : IFlowOwner, IDiffSource
 {
-    public FlowKind Kind => FlowKind.Policy;
-
-    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends) =>
-        end is JourneyEnd.Dropped dropped ? dropped with { Ruling = ends.Refusal(dropped.Node.State, dropped.Verdict.Table) } : end;
+    public FlowKind Kind => PolicyFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [PoliciesChanged.Stream(node)];
 
@@ -45,6 +41,12 @@ internal sealed class PolicyHistory : ITraceStep, IFlowOwner, IDiffSource
         foreach (var (name, members) in state.Policies.Sets)
             yield return new StateItem("peers", name, name, [("addresses", string.Join(',', members))], new ToldBy(told, name));
     }
+
+    public IEnumerable<(string What, int Count)> Counts(NodeState state) =>
+    [
+        ("policies' rules", state.Policies.Rules.Count), ("pods that policies select", state.Policies.Pods.Count),
+        ("closed pods", state.Policies.Pods.Values.Count(p => p.IsClosed)),
+    ];
 
     /// <param name="subject">A rule's number, a pod, or a set of peers.</param>
     public bool? IsAbout(IEvent e, string subject) => e is not PoliciesChanged change ? null

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary>
 /// One line of <c>/v1/policy-peers</c>: a set that was asked for, first as it is and then each change. A set that the asker has already begins with a line

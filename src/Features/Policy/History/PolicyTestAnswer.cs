@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Policy;
 
 /// <summary><c>/v1/policies/test</c>: whom policies would cut off, and whom they would newly allow, if they were applied.</summary>
 /// <param name="Nodes">The nodes whose connections were judged.</param>

@@ -30,13 +30,6 @@ public sealed record MultiNetworkPolicyObject(ObjectMeta Metadata, JsonElement? 
         PolicyObjectJson.Default.MultiNetworkPolicyObject);
 }
 
-/// <summary>A Namespace (core/v1): only its labels are read.</summary>
-public sealed record NamespaceObject(ObjectMeta Metadata) : IApiObject
-{
-    public static ResourceKind<NamespaceObject> Resource { get; } =
-        new("", "v1", "Namespace", "namespaces", IsNamespaced: false, PolicyObjectJson.Default.NamespaceObject);
-}
-
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
@@ -45,5 +38,4 @@ public sealed record NamespaceObject(ObjectMeta Metadata) : IApiObject
 [JsonSerializable(typeof(NetworkPolicyObject))]
 [JsonSerializable(typeof(ClusterNetworkPolicyObject))]
 [JsonSerializable(typeof(MultiNetworkPolicyObject))]
-[JsonSerializable(typeof(NamespaceObject))]
 internal sealed partial class PolicyObjectJson : JsonSerializerContext;

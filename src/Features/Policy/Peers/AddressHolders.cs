@@ -1,28 +1,29 @@
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Finds out which pod has an address that several name, by their <see cref="AddressClaim"/>s.</summary>
+/// <summary>Finds out which pod has an address that several name, by their <see cref="AddressPrecedence"/>s.</summary>
 internal sealed class AddressHolders
 {
     /// <summary>Addresses on further networks count for each network attachment by itself; null: the default network.</summary>
-    private readonly Dictionary<(string? Attachment, IpAddress Address), PolicyPod> _holders = [];
+    private readonly Dictionary<(string? Attachment, IpAddress Address), PodInfo> _holders = [];
 
     /// <summary>Who else names an address. These are few.</summary>
-    private readonly Dictionary<(string? Attachment, IpAddress Address), List<PolicyPod>> _others = [];
+    private readonly Dictionary<(string? Attachment, IpAddress Address), List<PodInfo>> _others = [];
 
     /// <summary>The pods that have not got all that they name, as they were given.</summary>
-    private readonly Dictionary<(string Namespace, string Name), PolicyPod> _reduced = [];
+    private readonly Dictionary<(string Namespace, string Name), PodInfo> _reduced = [];
 
     /// <summary>The pod as it was given.</summary>
     /// <param name="reduced">As <see cref="Reduce"/> made it; null: it is not there.</param>
-    public PolicyPod? Given(PolicyPod? reduced) => reduced is null ? null : _reduced.GetValueOrDefault(KeyOf(reduced)) ?? reduced;
+    public PodInfo? Given(PodInfo? reduced) => reduced is null ? null : _reduced.GetValueOrDefault(KeyOf(reduced)) ?? reduced;
 
     /// <summary>Puts one pod in the place of the other, which has the same name; null: there is none.</summary>
     /// <returns>Other pods that may have other addresses by that, as they were given.</returns>
-    public IReadOnlyCollection<PolicyPod> Replace(PolicyPod? old, PolicyPod? @new)
+    public IReadOnlyCollection<PodInfo> Replace(PodInfo? old, PodInfo? @new)
     {
-        HashSet<PolicyPod>? touched = null;
+        HashSet<PodInfo>? touched = null;
         foreach (var key in AddressesOf(old))
         {
             if (Leave(key, old!) is { } next)
@@ -35,11 +36,11 @@ internal sealed class AddressHolders
         }
         if (old is not null)
             _reduced.Remove(KeyOf(old));
-        return touched ?? (IReadOnlyCollection<PolicyPod>)[];
+        return touched ?? (IReadOnlyCollection<PodInfo>)[];
     }
 
     /// <summary>The pod without the addresses that others have.</summary>
-    public PolicyPod Reduce(PolicyPod pod)
+    public PodInfo Reduce(PodInfo pod)
     {
         if (AddressesOf(pod).All(key => IsSame(_holders[key], pod)))
         {
@@ -56,7 +57,7 @@ internal sealed class AddressHolders
     }
 
     /// <returns>Who has the address now, if that is somebody else.</returns>
-    private PolicyPod? Leave((string?, IpAddress) key, PolicyPod pod)
+    private PodInfo? Leave((string?, IpAddress) key, PodInfo pod)
     {
         var others = _others.GetValueOrDefault(key);
         if (!IsSame(_holders[key], pod))
@@ -79,7 +80,7 @@ internal sealed class AddressHolders
     }
 
     /// <returns>Who has had the address until now, and loses it.</returns>
-    private PolicyPod? Enter((string?, IpAddress) key, PolicyPod pod)
+    private PodInfo? Enter((string?, IpAddress) key, PodInfo pod)
     {
         if (_holders.TryAdd(key, pod))
             return null;
@@ -97,17 +98,17 @@ internal sealed class AddressHolders
     }
 
     /// <summary>Whether an address that both name is the first one's. Equal claims go by name, so that all agents agree.</summary>
-    private static bool IsBefore(PolicyPod one, PolicyPod other)
+    private static bool IsBefore(PodInfo one, PodInfo other)
     {
         var order = one.Claim.CompareTo(other.Claim);
         return order != 0 ? order > 0 : KeyOf(one).CompareTo(KeyOf(other)) < 0;
     }
 
-    private static bool IsSame(PolicyPod one, PolicyPod other) => KeyOf(one) == KeyOf(other);
+    private static bool IsSame(PodInfo one, PodInfo other) => KeyOf(one) == KeyOf(other);
 
-    private static (string Namespace, string Name) KeyOf(PolicyPod pod) => (pod.Namespace, pod.Name);
+    private static (string Namespace, string Name) KeyOf(PodInfo pod) => (pod.Namespace, pod.Name);
 
     /// <summary>Each address once: the notes on further networks are others' and may repeat one.</summary>
-    private static IEnumerable<(string?, IpAddress)> AddressesOf(PolicyPod? pod) => pod is null ? []
+    private static IEnumerable<(string?, IpAddress)> AddressesOf(PodInfo? pod) => pod is null ? []
         : pod.Addresses.Select(a => ((string?)null, a)).Concat(pod.Networks.SelectMany(on => on.Value.Select(a => ((string?)on.Key, a)))).Distinct();
 }

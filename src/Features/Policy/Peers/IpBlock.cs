@@ -13,7 +13,7 @@ public sealed class IpBlock : IEquatable<IpBlock>
     public IpBlock(Cidr cidr, IEnumerable<Cidr> except)
     {
         Cidr = cidr;
-        Except = Widest(except);
+        Except = CidrSets.Widest(except);
         _text = Except.IsEmpty ? cidr.ToString() : $"{cidr} except {string.Join(',', Except)}";
     }
 
@@ -23,19 +23,7 @@ public sealed class IpBlock : IEquatable<IpBlock>
     public ImmutableArray<Cidr> Except { get; }
 
     /// <summary>What is left, as the fewest blocks.</summary>
-    public ImmutableSortedSet<PolicyPeer> Peers
-    {
-        get
-        {
-            if (_peers is null)
-            {
-                var left = ImmutableSortedSet.CreateBuilder<PolicyPeer>();
-                Divide(Cidr, Except.AsSpan(), left);
-                _peers = left.ToImmutable();
-            }
-            return _peers;
-        }
-    }
+    public ImmutableSortedSet<PolicyPeer> Peers => _peers ??= [.. CidrSets.Subtract(Cidr, Except).Select(block => new PolicyPeer(block))];
 
     public bool Contains(IpAddress address)
     {
@@ -56,34 +44,4 @@ public sealed class IpBlock : IEquatable<IpBlock>
     public override int GetHashCode() => _text.GetHashCode(StringComparison.Ordinal);
 
     public override string ToString() => _text;
-
-    /// <summary>Sorted blocks stand directly behind those that contain them.</summary>
-    private static ImmutableArray<Cidr> Widest(IEnumerable<Cidr> blocks)
-    {
-        var widest = ImmutableArray.CreateBuilder<Cidr>();
-        foreach (var block in blocks.Order())
-        {
-            if (widest.Count == 0 || !widest[^1].Contains(block))
-                widest.Add(block);
-        }
-        return widest.ToImmutable();
-    }
-
-    /// <param name="except">Sorted, all within <paramref name="block"/>, none within another.</param>
-    private static void Divide(Cidr block, ReadOnlySpan<Cidr> except, ImmutableSortedSet<PolicyPeer>.Builder left)
-    {
-        if (except.IsEmpty)
-        {
-            left.Add(new PolicyPeer(block));
-            return;
-        }
-        if (except[0].PrefixLength <= block.PrefixLength)
-            return;
-        var upper = block.Subnet(block.PrefixLength + 1, 1);
-        var split = 0;
-        while (split < except.Length && except[split].Network < upper.Network)
-            split++;
-        Divide(block.Subnet(block.PrefixLength + 1, 0), except[..split], left);
-        Divide(upper, except[split..], left);
-    }
 }

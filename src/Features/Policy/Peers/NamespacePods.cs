@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
 /// <summary>The pods of one namespace, found by their labels.</summary>
 internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> labels)
 {
-    private readonly Dictionary<string, PolicyPod> _pods = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PodInfo> _pods = new(StringComparer.Ordinal);
 
     /// <summary>Pods' names by a label's value, for the keys that selectors have asked for: most labels are never asked for.</summary>
     private readonly Dictionary<string, Dictionary<string, HashSet<string>>> _byLabel = new(StringComparer.Ordinal);
@@ -18,9 +19,9 @@ internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> la
 
     public bool IsEmpty => _pods.Count == 0;
 
-    public PolicyPod? Get(string name) => _pods.GetValueOrDefault(name);
+    public PodInfo? Get(string name) => _pods.GetValueOrDefault(name);
 
-    public void Set(PolicyPod pod)
+    public void Set(PodInfo pod)
     {
         Remove(pod.Name);
         _pods[pod.Name] = pod;
@@ -39,7 +40,7 @@ internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> la
         }
     }
 
-    public IEnumerable<PolicyPod> Matching(LabelSelector selector)
+    public IEnumerable<PodInfo> Matching(LabelSelector selector)
     {
         if (selector.Key is not { Values.IsEmpty: false } key)
             return _pods.Values.Where(pod => selector.Matches(pod.Labels));
@@ -52,7 +53,7 @@ internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> la
         return key.Values.SelectMany(value => byValue.GetValueOrDefault(value) ?? []).Select(name => _pods[name]).Where(pod => selector.Matches(pod.Labels));
     }
 
-    private static void Enter(PolicyPod pod, string key, Dictionary<string, HashSet<string>> byValue)
+    private static void Enter(PodInfo pod, string key, Dictionary<string, HashSet<string>> byValue)
     {
         if (!pod.Labels.TryGetValue(key, out var value))
             return;

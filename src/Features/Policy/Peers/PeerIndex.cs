@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -38,7 +39,7 @@ public sealed class PeerIndex
         ForgetIfEmpty(name, ns);
     }
 
-    public void SetPod(PolicyPod pod)
+    public void SetPod(PodInfo pod)
     {
         var old = _holders.Given(_namespaces.GetValueOrDefault(pod.Namespace)?.Get(pod.Name));
         if (!pod.Equals(old))
@@ -150,7 +151,7 @@ public sealed class PeerIndex
     }
 
     /// <summary>Puts one pod in the place of the other, and gives others what they have by that.</summary>
-    private void Replace(PolicyPod? old, PolicyPod? @new)
+    private void Replace(PodInfo? old, PodInfo? @new)
     {
         var others = _holders.Replace(old, @new);
         var (ns, name) = ((old ?? @new)!.Namespace, (old ?? @new)!.Name);
@@ -159,17 +160,17 @@ public sealed class PeerIndex
             Put(ns, name, @new is null ? null : _holders.Reduce(@new));
             return;
         }
-        var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PolicyPod?)_holders.Reduce(o)))
+        var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_holders.Reduce(o)))
             .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _holders.Reduce(@new))).ToArray();
         // First who gets an address, so that one that stays in a set never leaves it.
         foreach (var (otherNs, other, pod) in changes.OrderByDescending(c => CountOf(c.Pod) - CountOf(_namespaces.GetValueOrDefault(c.Namespace)?.Get(c.Name))))
             Put(otherNs, other, pod);
 
-        static int CountOf(PolicyPod? pod) => pod is null ? 0 : pod.Addresses.Length + pod.Networks.Values.Sum(a => a.Length);
+        static int CountOf(PodInfo? pod) => pod is null ? 0 : pod.Addresses.Length + pod.Networks.Values.Sum(a => a.Length);
     }
 
     /// <param name="pod">With the addresses that it has; null: it is gone.</param>
-    private void Put(string name, string podName, PolicyPod? pod)
+    private void Put(string name, string podName, PodInfo? pod)
     {
         var ns = Namespace(name);
         var old = ns.Get(podName);
@@ -182,7 +183,7 @@ public sealed class PeerIndex
             ForgetIfEmpty(name, ns);
     }
 
-    private void Replace(string ns, ImmutableSortedDictionary<string, string> labels, PolicyPod? old, PolicyPod? @new)
+    private void Replace(string ns, ImmutableSortedDictionary<string, string> labels, PodInfo? old, PodInfo? @new)
     {
         var left = old is null ? [] : _ofPods.Matching(ns, labels, old.Labels).ToHashSet();
         if (@new is not null)

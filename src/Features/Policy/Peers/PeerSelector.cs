@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -74,7 +75,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
         new(RequirePods(), null, Ports, Block, [.. attachments.Distinct().Order(StringComparer.Ordinal)]);
 
     /// <summary>What a pod that is in <see cref="Scope"/> adds to the members.</summary>
-    public IEnumerable<PolicyPeer> PeersOf(PolicyPod pod)
+    public IEnumerable<PolicyPeer> PeersOf(PodInfo pod)
     {
         if (pod.IsHostNetwork)
             yield break;
@@ -97,7 +98,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     }
 
     /// <summary>The pod's addresses on the networks that the selector is about.</summary>
-    public IEnumerable<IpAddress> AddressesOf(PolicyPod pod) =>
+    public IEnumerable<IpAddress> AddressesOf(PodInfo pod) =>
         Attachments.IsEmpty ? pod.Addresses : Attachments.SelectMany(on => pod.Networks.GetValueOrDefault(on, []));
 
     public int CompareTo(PeerSelector? other) => string.CompareOrdinal(_text, other?._text);

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -10,12 +11,8 @@ namespace Fabric.Policy;
 /// </remarks>
 internal static partial class PeerSelectorText
 {
-    private const string Key = @"[A-Za-z0-9][A-Za-z0-9_./-]*";
-    private const string Value = "[A-Za-z0-9_.-]*";
-    private const string Requirement = $@"(?:!{Key}|{Key}(?:!?={Value}| (?:not)?in \({Value}(?:,{Value})+\))?)";
     private const string Port = "[a-z0-9-]+(?:/[a-z]+)?";
     private const string Attachment = "[a-z0-9.-]+/[a-z0-9.-]+";
-    private const string Labels = $"{Requirement}(?:,{Requirement})*";
 
     public static PeerSelector Parse(string text)
     {
@@ -26,7 +23,7 @@ internal static partial class PeerSelectorText
         var match = Whole().Match(text);
         if (!match.Success)
             throw Fault(text);
-        var labels = ReadLabels(match.Groups["labels"].Value);
+        var labels = SelectorText.ReadLabels(match.Groups["labels"].Value);
         if (match.Groups["kind"].Value == "nodes")
         {
             // Nodes have no namespaces, named ports or attachments.
@@ -34,7 +31,7 @@ internal static partial class PeerSelectorText
         }
         var selector = PeerSelector.Pods(match.Groups["namespace"] is { Success: true, Value: var ns }
             ? PodScope.Within(ns, labels)
-            : PodScope.Across(ReadLabels(match.Groups["namespaces"].Value), labels));
+            : PodScope.Across(SelectorText.ReadLabels(match.Groups["namespaces"].Value), labels));
         if (match.Groups["port"].Success)
             selector = selector.WithPorts(match.Groups["port"].Value.Split(',').Select(port => ReadPort(port) ?? throw Fault(text)));
         if (match.Groups["block"].Success)
@@ -45,25 +42,11 @@ internal static partial class PeerSelectorText
     private static FormatException Fault(string text) =>
         new($"'{text}' selects no peers: it must be like 'pods app=web in namespace shop', 'port http/tcp of pods in namespaces team=a' or 'nodes zone=a'");
 
-    private static LabelSelector ReadLabels(string text) => text.Length == 0 ? LabelSelector.All : new(One().Matches(text).Select(ReadRequirement));
-
-    private static LabelRequirement ReadRequirement(Match match)
-    {
-        var key = match.Groups["key"].Value;
-        var values = match.Groups["value"].Captures.Select(c => c.Value);
-        return match.Groups["operator"].Value switch
-        {
-            "=" or " in (" => new LabelRequirement(key, LabelOperator.In, values),
-            "!=" or " notin (" => new LabelRequirement(key, LabelOperator.NotIn, values),
-            _ => new LabelRequirement(key, match.Value[0] == '!' ? LabelOperator.DoesNotExist : LabelOperator.Exists, []),
-        };
-    }
-
     private static PortName? ReadPort(string text)
     {
         if (text.IndexOf('/', StringComparison.Ordinal) is var slash && slash < 0)
             return new PortName(text);
-        return PolicyPort.TryParse(text.AsSpan(slash + 1), null, out var protocol) && protocol.IsAll ? new PortName(text[..slash], protocol.Protocol) : null;
+        return PortRange.TryParse(text.AsSpan(slash + 1), null, out var protocol) && protocol.IsAll ? new PortName(text[..slash], protocol.Protocol) : null;
     }
 
     private static IpBlock? ReadBlock(string cidr, string except)
@@ -74,13 +57,9 @@ internal static partial class PeerSelectorText
             : null;
     }
 
-    [GeneratedRegex($@"\A(?<only>port (?<port>{Port}(?:,{Port})*) of )?(?<kind>pods|nodes)(?: (?<labels>{Labels}))?"
-        + $@"(?<only> in namespace (?<namespace>[a-z0-9-]+)| in namespaces (?<namespaces>{Labels}))?"
+    [GeneratedRegex($@"\A(?<only>port (?<port>{Port}(?:,{Port})*) of )?(?<kind>pods|nodes)(?: (?<labels>{SelectorText.Labels}))?"
+        + $@"(?<only> in namespace (?<namespace>[a-z0-9-]+)| in namespaces (?<namespaces>{SelectorText.Labels}))?"
         + $@"(?<only> at (?<block>[0-9a-f:.]+/\d+)(?: except (?<except>[0-9a-f:./,]+))?)?(?<only> on (?<attachment>{Attachment}(?:,{Attachment})*))?\z",
         RegexOptions.CultureInvariant)]
     private static partial Regex Whole();
-
-    [GeneratedRegex($@"!?(?<key>{Key})(?:(?<operator>!?=)(?<value>{Value})|(?<operator> (?:not)?in \()(?<value>{Value})(?:,(?<value>{Value}))+\))?",
-        RegexOptions.CultureInvariant)]
-    private static partial Regex One();
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
 namespace Fabric.Policy;
 

@@ -1,3 +1,4 @@
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -8,5 +9,5 @@ public readonly record struct PortName(string Name, byte? Protocol = null)
 {
     public bool Matches(NamedPort port) => port.Name == Name && (Protocol is null || Protocol == port.Port.Protocol);
 
-    public override string ToString() => Protocol is { } protocol ? $"{Name}/{PolicyPort.All(protocol)}" : Name;
+    public override string ToString() => Protocol is { } protocol ? $"{Name}/{PortRange.All(protocol)}" : Name;
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -190,7 +191,7 @@ internal static class ClusterPolicyReader
             return false;
         if (items.IsEmpty)
             list.Wrong("must have at least one protocol; leave it out for all traffic; the rule matches nothing");
-        var numbers = new List<PolicyPort>();
+        var numbers = new List<PortRange>();
         var names = new List<PortName>();
         foreach (var item in items)
         {
@@ -202,9 +203,9 @@ internal static class ClusterPolicyReader
                     names.Add(new PortName(name));
                 continue;
             }
-            var (field, protocol) = !item["tcp"].IsMissing ? (item["tcp"], PolicyPort.Tcp)
-                : !item["udp"].IsMissing ? (item["udp"], PolicyPort.Udp)
-                : (item["sctp"], PolicyPort.Sctp);
+            var (field, protocol) = !item["tcp"].IsMissing ? (item["tcp"], PortRange.Tcp)
+                : !item["udp"].IsMissing ? (item["udp"], PortRange.Udp)
+                : (item["sctp"], PortRange.Sctp);
             if (Port(field, protocol) is { } port)
                 numbers.Add(port);
         }
@@ -212,7 +213,7 @@ internal static class ClusterPolicyReader
         return true;
     }
 
-    private static PolicyPort? Port(ObjectField protocol, byte number)
+    private static PortRange? Port(ObjectField protocol, byte number)
     {
         if (!protocol.HasOnly("destinationPort") || !IsOne(protocol, "destinationPort"))
             return null;
@@ -220,9 +221,9 @@ internal static class ClusterPolicyReader
         if (!port.HasOnly("number", "range") || !IsOne(port, "number", "range"))
             return null;
         if (port["range"] is not { IsMissing: false } range)
-            return port["number"].Number(1, ushort.MaxValue) is { } one ? new PolicyPort(number, (ushort)one) : null;
+            return port["number"].Number(1, ushort.MaxValue) is { } one ? new PortRange(number, (ushort)one) : null;
         return range.HasOnly("start", "end") && range["start"].Number(1, ushort.MaxValue) is { } start && range["end"].Number(start, ushort.MaxValue) is { } end
-            ? new PolicyPort(number, (ushort)start, (ushort)end)
+            ? new PortRange(number, (ushort)start, (ushort)end)
             : null;
     }
 }

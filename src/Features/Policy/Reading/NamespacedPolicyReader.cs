@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -126,7 +127,7 @@ internal sealed class NamespacedPolicyReader
             return false;
         if (items.IsEmpty)
             return true;
-        var numbers = new List<PolicyPort>();
+        var numbers = new List<PortRange>();
         var names = new List<PortName>();
         foreach (var item in items)
         {
@@ -136,11 +137,12 @@ internal sealed class NamespacedPolicyReader
             if (!end.IsMissing && (port.IsMissing || port.IsText))
                 end.Wrong("needs a port with a number, at which the range begins; the port matches nothing");
             else if (port.IsMissing)
-                numbers.Add(PolicyPort.All(protocol));
+                numbers.Add(PortRange.All(protocol));
             else if (port.IsText)
                 AddName(port, protocol, names);
-            else if (port.Number(1, ushort.MaxValue, ", or a port's name") is { } first && (end.IsMissing ? first : end.Number(first, ushort.MaxValue)) is { } last)
-                numbers.Add(new PolicyPort(protocol, (ushort)first, (ushort)last));
+            else if (port.Number(1, ushort.MaxValue, ", or a port's name") is { } first
+                && (end.IsMissing ? first : end.Number(first, ushort.MaxValue)) is { } last)
+                numbers.Add(new PortRange(protocol, (ushort)first, (ushort)last));
         }
         ports = new RulePorts(PortSets.Union(numbers), [.. names.Distinct()]);
         return true;
@@ -156,8 +158,8 @@ internal sealed class NamespacedPolicyReader
     {
         const string what = "TCP, UDP or SCTP";
         if (field.IsMissing)
-            return PolicyPort.Tcp;
-        byte? protocol = field.Text(what) switch { "TCP" => PolicyPort.Tcp, "UDP" => PolicyPort.Udp, "SCTP" => PolicyPort.Sctp, _ => null };
+            return PortRange.Tcp;
+        byte? protocol = field.Text(what) switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => null };
         if (protocol is null && field.IsText)
             field.Wrong($"must be {what}");
         return protocol;

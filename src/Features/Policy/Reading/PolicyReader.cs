@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Fabric.Kubernetes;
-using Fabric.Messages;
 
 namespace Fabric.Policy;
 

@@ -8,9 +8,9 @@ namespace Fabric.Policy;
 internal static partial class PortSets
 {
     /// <summary>The same ports in order, none of them twice. Neighbours stay as they were written.</summary>
-    public static ImmutableArray<PolicyPort> Union(IEnumerable<PolicyPort> ports)
+    public static ImmutableArray<PortRange> Union(IEnumerable<PortRange> ports)
     {
-        var union = ImmutableArray.CreateBuilder<PolicyPort>();
+        var union = ImmutableArray.CreateBuilder<PortRange>();
         foreach (var port in ports.Order())
         {
             if (union.Count > 0 && union[^1] is var last && last.Protocol == port.Protocol && port.First <= last.Last)

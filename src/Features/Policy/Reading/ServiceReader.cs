@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -37,9 +38,9 @@ public static class ServiceReader
 
     private static NamedPort? Named(ServicePort port)
     {
-        byte protocol = port.Protocol switch { null or "TCP" => PolicyPort.Tcp, "UDP" => PolicyPort.Udp, "SCTP" => PolicyPort.Sctp, _ => 0 };
+        byte protocol = port.Protocol switch { null or "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => 0 };
         return port.Port is > 0 and <= ushort.MaxValue and var number && protocol != 0
-            ? new NamedPort(port.Name ?? "", new PolicyPort(protocol, (ushort)number))
+            ? new NamedPort(port.Name ?? "", new PortRange(protocol, (ushort)number))
             : null;
     }
 }

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -72,7 +72,7 @@ public sealed class NodePolicies
     }
 
     /// <summary>A pod of this node, also before it has an address.</summary>
-    public void SetPod(PolicyPod pod)
+    public void SetPod(PodInfo pod)
     {
         var entry = _pods.Add(pod.Namespace, pod.Name);
         if (pod.Equals(entry.Pod))
@@ -182,7 +182,7 @@ public sealed class NodePolicies
             .Append(null).Distinct()
             .Select(network => PodRules.Closed(pod.Namespace, pod.Name, network, _logging.Contains(pod.Namespace)));
 
-    private IEnumerable<PodRules> Selected(PolicyPods.Entry entry, PolicyPod pod)
+    private IEnumerable<PodRules> Selected(PolicyPods.Entry entry, PodInfo pod)
     {
         var networks = new List<PodRules>();
         foreach (var policy in _bySubject.Matching(pod.Namespace, LabelsOf(pod.Namespace), pod.Labels))
@@ -202,7 +202,7 @@ public sealed class NodePolicies
     /// Whether the pod's interface on the network came by one of the policy's attachments. The API only says so after the interface is there, so until then
     /// the policy applies.
     /// </summary>
-    private bool IsOn(PolicyPod pod, PolicyNetwork on) => on.Network is not { } network
+    private bool IsOn(PodInfo pod, PolicyNetwork on) => on.Network is not { } network
         || on.Attachments.Any(pod.Networks.ContainsKey)
         || !pod.Networks.Keys.Any(attachment => _attachments.TryGetValue(attachment, out var other) && other == network);
 

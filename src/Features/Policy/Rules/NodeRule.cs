@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -42,9 +43,9 @@ internal sealed class NodeRule(
     }
 
     /// <summary>How the rule applies to a pod: once, or once for each port that it names and the pod has.</summary>
-    public IEnumerable<PolicyPort?> PortsOf(PolicyPod pod) => portNames.IsEmpty
+    public IEnumerable<PortRange?> PortsOf(PodInfo pod) => portNames.IsEmpty
         ? [null]
-        : pod.Ports.Where(port => portNames.Any(name => name.Matches(port))).Select(port => (PolicyPort?)port.Port).Distinct();
+        : pod.Ports.Where(port => portNames.Any(name => name.Matches(port))).Select(port => (PortRange?)port.Port).Distinct();
 }
 
 /// <summary>What stays the same of a rule when its content changes, so that it keeps its id.</summary>

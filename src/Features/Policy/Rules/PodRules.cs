@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -7,7 +8,7 @@ namespace Fabric.Policy;
 /// <param name="network">Null: the default network.</param>
 internal sealed class PodRules(string ns, string name, NetworkName? network)
 {
-    private readonly List<(NodeRule Rule, PolicyPort? Port)> _rules = [];
+    private readonly List<(NodeRule Rule, PortRange? Port)> _rules = [];
     private readonly SortedSet<PolicyRef> _ingress = [];
     private readonly SortedSet<PolicyRef> _egress = [];
     private readonly HashSet<PolicyRef> _audited = [];
@@ -34,7 +35,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
         new(ns, name, network) { IsClosed = true, LogsDrops = logsDrops };
 
     /// <param name="isAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
-    public void Add(PolicyDefinition policy, PolicyNetwork on, PolicyPod pod, bool isAudited)
+    public void Add(PolicyDefinition policy, PolicyNetwork on, PodInfo pod, bool isAudited)
     {
         if (isAudited)
             _audited.Add(policy.Ref);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -56,4 +57,4 @@ public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, Immutable
 
 /// <summary>The destination's port, which is any of these.</summary>
 /// <param name="Names">Named ports of the destination's pod.</param>
-public sealed record RulePorts(ImmutableArray<PolicyPort> Numbers, ImmutableArray<PortName> Names);
+public sealed record RulePorts(ImmutableArray<PortRange> Numbers, ImmutableArray<PortName> Names);

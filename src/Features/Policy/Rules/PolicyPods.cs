@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
+using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
@@ -67,7 +67,7 @@ internal sealed class PolicyPods
         public string Name => name;
 
         /// <summary>Null: its labels are not known.</summary>
-        public PolicyPod? Pod { get; set; }
+        public PodInfo? Pod { get; set; }
 
         /// <summary>One for each network on which policies mean something for it.</summary>
         public ImmutableArray<PodRules> Networks { get; set; } = [];

@@ -1,5 +1,3 @@
-using Fabric.Messages;
-
 namespace Fabric.Policy;
 
 /// <summary>Gives the rules of ClusterNetworkPolicies their order within the tier.</summary>

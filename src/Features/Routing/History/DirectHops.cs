@@ -2,14 +2,13 @@ using Fabric.Entities;
 using Fabric.History;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Tracing;
-using Fabric.Policy;
 
 namespace Fabric.Routing;
 
 /// <summary>The hop of a trace on which hosts and underlay route a packet from one bridge to another.</summary>
 internal sealed class DirectHops : ITraceStep
 {
-    public JourneyEnd Explain(JourneyEnd end, Packet packet, JudgedEnds ends)
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends)
     {
         if (end is not JourneyEnd.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
             return end;

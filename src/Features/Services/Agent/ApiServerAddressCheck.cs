@@ -5,7 +5,7 @@ using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Reports that agents know the API server only by a ClusterIP that they serve themselves. Running nodes work, but a new one can't start.</summary>
 /// <param name="read">As <see cref="ApiServerAddress.Read()"/>; called on any thread.</param>

@@ -5,7 +5,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>In place of <see cref="ServiceFollower"/> where no Services are served: says so in the journal that an earlier agent has left.</summary>
 internal sealed class ForgottenServices(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time, AgentLog log)
@@ -13,7 +13,7 @@ internal sealed class ForgottenServices(StateDirectory directory, NodeOptions op
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        if (File.Exists(directory.ServicesPath))
+        if (File.Exists(ServiceHistory.Instance.PathBeside(directory.JournalPath)))
         {
             await using var journal = await ServiceJournal.OpenAsync(directory, options, host, fold.Clock, time, log, cancellationToken);
             if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using System.Net;
 using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
 using Fabric.History;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>The API server's endpoints as the node's journal of Services has them.</summary>
 /// <remarks>The Service by which pods reach it may be one that only this agent serves. Any thread.</remarks>
@@ -33,7 +36,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
         try
         {
             var past = await ServiceHistory.AtAsync(nodeJournal, null, cancellationToken);
-            return [.. past.State.Frontends.Where(f => (f.Namespace, f.Name, f.Protocol) == ("default", "kubernetes", PolicyPort.Tcp))
+            return [.. past.State.Frontends.Where(f => (f.Namespace, f.Name, f.Protocol) == ("default", "kubernetes", PortRange.Tcp))
                 .SelectMany(f => f.Endpoints).Select(e => new IPEndPoint(e.Address.ToNet(), e.Port)).Distinct()];
         }
         catch (Exception e) when (e is HistoryException or JournalException)
@@ -42,4 +45,11 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
             return [];
         }
     }
+}
+
+/// <summary>Without kube-proxy, the API server's ClusterIP works only while the bridge has its flows.</summary>
+internal sealed class ApiServerStart : IStartStep
+{
+    public KubernetesPlace Adjust(KubernetesPlace place, RawOptions raw, TimeProvider time) =>
+        new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time).Behind(place);
 }

@@ -5,7 +5,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
 /// Looks for rules of kube-proxy on a node whose Services the bridge serves. It keeps them up to date as long as it runs, and leaves them behind.

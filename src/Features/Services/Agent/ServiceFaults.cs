@@ -3,9 +3,8 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Services;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Says on Services what is wrong with them and their EndpointSlices, by an Event.</summary>
 /// <remarks>All agents find the same, so only the one with the singletons says it. Lives on the event loop.</remarks>

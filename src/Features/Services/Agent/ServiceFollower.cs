@@ -5,12 +5,10 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Services;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Keeps what the node serves for the cluster's Services as the API says.</summary>
 /// <remarks>
@@ -46,7 +44,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     private readonly List<string> _reasons = [];
     private int _moreReasons;
     private ServiceJournal _journal = null!;
-    private NodeServices _services = new(ServiceState.Empty);
+    private ServiceTable _services = new(ServiceState.Empty);
     private Informer<ServiceObject, ServiceDefinition?>? _objects;
     private Informer<EndpointSliceObject, SliceDefinition?>? _slices;
 
@@ -106,7 +104,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
         while (true)
         {
             var zone = ZoneOf(_own.Current);
-            var services = _services = new NodeServices(_fold.State.Services);
+            var services = _services = new ServiceTable(_fold.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log.Warn, _jitter)
             {

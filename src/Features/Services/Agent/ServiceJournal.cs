@@ -3,11 +3,9 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
-using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Records what the node serves for Services in a journal of its own. Lives on the event loop.</summary>
 /// <remarks>
@@ -52,7 +50,7 @@ internal sealed class ServiceJournal : IAsyncDisposable
         StateDirectory directory, NodeOptions options, EntityHost host, HlcClock clock, TimeProvider time, AgentLog log,
         CancellationToken cancellationToken)
     {
-        var path = directory.ServicesPath;
+        var path = ServiceHistory.Instance.PathBeside(directory.JournalPath);
         try
         {
             return await ReadAsync(SqliteNodeJournal.OpenOrWait(path, () => { }), options, host, clock, cancellationToken);
@@ -80,10 +78,10 @@ internal sealed class ServiceJournal : IAsyncDisposable
         try
         {
             var head = await journal.ReadHeadAsync(ServiceEvents.Stream(options.NodeName), cancellationToken);
-            var past = await ServiceHistory.ReadAsync(journal, long.MaxValue, cancellationToken);
+            var past = await ServiceHistory.ReadThroughAsync(journal, long.MaxValue, cancellationToken);
             var retention = options.JournalRetention;
             return past.StoppedAt is { } stop
-                ? throw new AgentException($"{stop}; install the version that wrote it, or delete {ServiceHistory.FileName}")
+                ? throw new AgentException($"{stop}; install the version that wrote it, or delete {ServiceHistory.Name}")
                 : new ServiceJournal(journal, head, past, host, clock, retention with { SizeBytes = retention.SizeBytes / 10 });
         }
         catch

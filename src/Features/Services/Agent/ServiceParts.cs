@@ -3,19 +3,19 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
-using Fabric.Node.Services.Health;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
-internal static class ServicesFeature
+internal static class ServiceParts
 {
     /// <summary>Connections to the cluster's Services are translated by the node's flows.</summary>
-    public static IServiceCollection AddServices(this IServiceCollection services) => services
+    public static IServiceCollection AddServiceProxy(this IServiceCollection services) => services
         .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
             s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeFold>().Clock,
             s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), token))
@@ -31,6 +31,7 @@ internal static class ServicesFeature
 
             ServiceFacts Read() => follower.Read() is var known && check?.Fault is { } fault ? known with { Conditions = known.Conditions.Add(fault) } : known;
         })
+        .AddSingleton(RefusableKind.Of(ServiceObject.Resource))
         .AddFacts<ServiceFollower>();
 
     /// <summary>Load balancers ask this node whether it takes connections, as they ask kube-proxy.</summary>

@@ -4,7 +4,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>The admin routes for Services and their events.</summary>
 /// <param name="status">Called on the event loop; null if Services are off.</param>
@@ -13,8 +13,9 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
 {
     public IEnumerable<AdminRoute> Routes =>
     [
-        new(AdminPaths.Services, ServicesAsync, "at"),
-        new(AdminPaths.Events, EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(new ServiceEvents()),
+        new(ServicesFeature.Path, ServicesAsync, "at"),
+        new(AdminPaths.Events,
+            EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(ServiceHistory.Instance.Events),
             ChecksParameters = true },
     ];
 
@@ -23,7 +24,7 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
         var answer = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => past.ServicesAsync(request.Aborted), request.Aborted)
             : await PresentAsync(request.Aborted);
-        await request.WriteAsync(answer, AdminJson.Default.ServicesAnswer);
+        await request.WriteAsync(answer, ServiceAnswerJson.Default.ServicesAnswer);
     }
 
     private async Task<ServicesAnswer> PresentAsync(CancellationToken cancellationToken)

@@ -2,16 +2,46 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
-using Fabric.Datapath.Services;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Services;
+namespace Fabric.Services.Agent;
 
+/// <summary>An agent that leaves Services to kube-proxy needs it too, to remove what an earlier one served.</summary>
 public sealed class ServicesAgentFeature : AgentFeature
 {
+    public override IEnumerable<OptionSpec> Options => ServiceOptions.Specs;
+
     public override CauseRule Causes => ServiceFlowSource.Causes;
 
-    public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.NodePortCidrs);
+    public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStart()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => ServiceOptions.Read(options, values);
+
+    public override void CheckOptions(NodeOptions options, OptionValues values)
+    {
+        if (options.Services != ServiceScope.Off)
+            values.FailWithoutKubernetes(options, "services", "Services are objects of Kubernetes");
+    }
+
+    public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);
 
     public override HostFeature NewHostSetup(NodeOptions options) =>
-        ServiceHostSetup.Feature(options.ServiceCidrs, options.NodePortCidrs, options.HasLocalhostNodePorts, options.MinConntrackEntries);
+        ServiceHostSetup.Feature(options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
+
+    public override void AddServices(IServiceCollection services, NodeOptions options)
+    {
+        if (options.Services != ServiceScope.Off)
+            services.AddServiceProxy();
+    }
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options)
+    {
+        if (options.Services == ServiceScope.Off)
+            services.AddNoServices();
+        if (options is { Services: ServiceScope.All, Proxy.HealthAddress: { } address })
+            services.AddServiceHealth(address);
+        if (options is { Services: ServiceScope.All, Kubernetes.Kubeconfig: null })
+            services.AddApiServerAddressCheck(options);
+    }
 }

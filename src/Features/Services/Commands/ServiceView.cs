@@ -2,7 +2,7 @@ using System.Globalization;
 using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Services;
 
 /// <summary>Shows people what a node serves for Services.</summary>
 internal static class ServiceView

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using Fabric.CommandLine.Commands;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.Services;
 
 /// <summary><c>fabric services [SERVICE]</c></summary>
 internal static class ServicesCommand
@@ -14,7 +13,7 @@ internal static class ServicesCommand
             Description = "Show only this Service: NAMESPACE/NAME, or one of its addresses",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var command = new StateCommand<ServicesAnswer>(common, AdminPaths.Services, () => AdminJson.Default.ServicesAnswer,
+        var command = new StateCommand<ServicesAnswer>(common, ServicesFeature.Path, () => ServiceAnswerJson.Default.ServicesAnswer,
             (past, _, cancellationToken) => past.ServicesAsync(cancellationToken),
             (answer, parsed, output) => ServiceView.Write(answer, parsed.GetValue(of), parsed.GetValue(common.Verbose), output))
         {

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Services;
 
 /// <summary>An address at which a Service is reached, written as <c>10.96.0.10</c>, <c>external 192.0.2.7</c> or <c>loadbalancer 192.0.2.8</c>.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<ServiceAddress>))]

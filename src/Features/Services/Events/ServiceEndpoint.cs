@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Services;
 
 /// <summary>
 /// Who serves a Service's connections, written as <c>10.244.2.5:8080</c> or <c>[fd00::5]:8080</c> and, where it applies, <c>local</c> or <c>only-local</c>, and

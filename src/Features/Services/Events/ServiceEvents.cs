@@ -1,4 +1,8 @@
-namespace Fabric.Messages;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Services;
 
 /// <summary>Every event of a node's journal of Services with its manifest. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
 public sealed class ServiceEvents : FeatureEvents
@@ -10,6 +14,9 @@ public sealed class ServiceEvents : FeatureEvents
     public override string StreamKind => Kind;
 
     public override EventCatalog OwnCatalog => Catalog;
+
+    public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
+        [(ServiceStateSnapshot.Manifest, ServiceStateJson.Default.ServiceState), new ServiceRecorder().StoredState()];
 
     public const string Kind = "services";
 

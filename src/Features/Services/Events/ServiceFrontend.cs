@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Entities;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Services;
 
 /// <summary>One port of a Service in one address family, as a node serves it. A Service with two ports and both families has four.</summary>
 /// <remarks>Of all frontends of a node, no two have the same address, protocol and port, nor the same family, protocol and node port.</remarks>
@@ -11,16 +13,16 @@ namespace Fabric.Messages;
 /// </param>
 /// <param name="Name">The Service's.</param>
 /// <param name="PortName">Empty if the Service's only port has none.</param>
-/// <param name="Protocol">The IP protocol: <see cref="PolicyPort.Tcp"/>, <see cref="PolicyPort.Udp"/> or <see cref="PolicyPort.Sctp"/>.</param>
+/// <param name="Protocol">The IP protocol: <see cref="PortRange.Tcp"/>, <see cref="PortRange.Udp"/> or <see cref="PortRange.Sctp"/>.</param>
 /// <param name="Port">The port at each of the <paramref name="Addresses"/>.</param>
 /// <param name="Addresses">All of one family; the ClusterIP first.</param>
 /// <param name="NodePort">The port at the node's own addresses; 0: none.</param>
 /// <param name="Endpoints">In the order of address and port, each once.</param>
 public sealed record ServiceFrontend(
     uint Id,
-    string Namespace,
-    string Name,
-    string PortName,
+    [property: Redact(Sensitive.Namespace)] string Namespace,
+    [property: Redact(Sensitive.Service)] string Name,
+    [property: Redact(Sensitive.Identifier)] string PortName,
     byte Protocol,
     ushort Port,
     ImmutableArray<ServiceAddress> Addresses,
@@ -93,6 +95,8 @@ public sealed record ServiceFrontend(
 
     /// <summary><c>shop/web:http</c>, as kube-proxy names it.</summary>
     public override string ToString() => PortName.Length == 0 ? $"{Namespace}/{Name}" : $"{Namespace}/{Name}:{PortName}";
+
+    public ServicePortal Portal(bool isRestricted = false) => ServicePortal.Of(Id, IsV6, isRestricted);
 }
 
 /// <summary>Which of a Service's endpoints serve.</summary>

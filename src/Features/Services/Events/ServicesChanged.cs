@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Services;
 
 /// <summary>A change of what a node serves for the cluster's Services: all that changed at one moment.</summary>
 /// <param name="Because">The objects' changes that led to it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
@@ -9,7 +10,7 @@ namespace Fabric.Messages;
 /// <param name="Removed">The ids of frontends that are gone.</param>
 /// <param name="Endpoints">For the other frontends, which endpoints changed.</param>
 public sealed record ServicesChanged(
-    string Because,
+    [property: Redact(Sensitive.Description)] string Because,
     ImmutableArray<ServiceFrontend> Frontends,
     ImmutableArray<uint> Removed,
     ImmutableArray<EndpointsChanged> Endpoints) : IEvent

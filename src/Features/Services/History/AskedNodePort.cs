@@ -1,7 +1,8 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>Makes a question about a node's port one about the Service that has it, where the node's flows lead there.</summary>
 internal static class AskedNodePort

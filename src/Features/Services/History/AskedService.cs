@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>
 /// The Service that is asked, if a node is known that leads to its endpoints: the pod's own one, or the one that answers for an address of the cluster.
@@ -16,18 +16,18 @@ public sealed record AskedService(ServiceFrontend Frontend, IpAddress Address, I
     public string? Fault { get; init; }
 
     /// <param name="nodes">With what each of them served then.</param>
-    /// <param name="floating">Where clients outside find the target; null: the packet does not come from there.</param>
+    /// <param name="announced">Where clients outside find the target; plain if the packet does not come from there.</param>
     /// <returns>Null if the packet is to something else, or if the host translates it.</returns>
-    public static AskedService? Find(ImmutableArray<PastNode> nodes, PacketQuestion question, FloatingTarget? floating = null)
+    public static AskedService? Find(ImmutableArray<PastNode> nodes, PacketQuestion question, Destination announced)
     {
         if (nodes.Any(node => Has(node, question.Target)))
             return null;
-        if (floating?.Node is { } entry)
+        if (announced.Entry is { } entry)
             return On(entry, question, isOutside: true);
         if (nodes.FirstOrDefault(node => Has(node, question.Source)) is { } client)
             return On(client, question, isOutside: false);
         // No journal says which node gets the packets for another load balancer's address, so the first one that would serve them stands for it.
-        return floating is null && question is { Source.Address: { } source, Target.Address: not null } && FloatingTarget.IsOutside(nodes, source)
+        return announced.Findings.IsEmpty && question is { Source.Address: { } source, Target.Address: not null } && Places.IsOutside(nodes, source)
             ? nodes.Where(node => node.State.Services.Scope == ServiceScope.All).Select(node => On(node, question, isOutside: true)).OfType<AskedService>()
                 .OrderBy(asked => asked.Endpoints.IsEmpty).FirstOrDefault()
             : null;

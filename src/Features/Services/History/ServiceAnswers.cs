@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>What a node serves for Services.</summary>
 public static class ServiceAnswers
@@ -16,7 +16,7 @@ public static class ServiceAnswers
     }
 
     private static FrontendEntry Frontend(ServiceFrontend f) => new(
-        f.Id, f.Namespace, f.Name, f.PortName, new PolicyPort(f.Protocol, f.Port),
+        f.Id, f.Namespace, f.Name, f.PortName, new PortRange(f.Protocol, f.Port),
         [.. f.Addresses.Select(a => new FrontendAddressEntry(a.Address, a.Kind))],
         OrNull(f.NodePort), OrNull(f.AffinitySeconds), f.InternalPolicy, f.ExternalPolicy, f.SourceRanges, OrNull(f.HealthCheckNodePort),
         [.. f.Endpoints.Select(e => new EndpointEntry(e.Address, e.Port, e.IsForCluster, e.IsLocal, e.IsTerminating))])
@@ -25,4 +25,12 @@ public static class ServiceAnswers
     };
 
     private static int? OrNull(int number) => number == 0 ? null : number;
+
+    /// <exception cref="HistoryException">There is no journal of Services, or it does not reach back so far.</exception>
+    public static async Task<ServicesAnswer> ServicesAsync(this PastAnswers answers, CancellationToken cancellationToken)
+    {
+        var past = await ServiceHistory.AtAsync(answers.History.Path, FeatureJournal.TimeOf(answers.History, answers.At.At), cancellationToken);
+        var asOf = answers.At.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = past.StoppedAt } : answers.At.AsOf;
+        return Services(answers.At with { State = answers.At.State.With(past.State), AsOf = asOf }, [], []);
+    }
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
+using Fabric.History;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>Says which endpoints of a Service came or went with an event.</summary>
 internal static class ServiceCauses

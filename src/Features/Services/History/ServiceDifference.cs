@@ -1,22 +1,21 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>What a node served otherwise for Services at two moments, each difference with the newest event that made it.</summary>
-internal static class ServiceDifference
+internal sealed class ServiceDifference : IJournalDiffSource
 {
     private const string Scope = "scope";
 
     /// <returns>Nothing if the journal of Services does not know one of the moments.</returns>
-    public static async Task<IEnumerable<(CauseEntry? Cause, ChangeEntry Change)>> OfAsync(
+    public async Task<IEnumerable<(CauseEntry? Cause, ChangeEntry Change)>> ChangesAsync(
         NodeHistory node, Moment from, Moment through, CancellationToken cancellationToken)
     {
-        await using var services = await ServiceHistory.OpenAsync(node.Path, cancellationToken);
-        if (services is null || await ServiceHistory.AtAsync(services, ServiceHistory.TimeOf(node, from.Time), cancellationToken) is not { } before
-            || await ServiceHistory.AtAsync(services, ServiceHistory.TimeOf(node, through.Time), cancellationToken) is not { } after)
+        await using var services = await ServiceHistory.Instance.OpenBesideAsync(node.Path, cancellationToken);
+        if (services is null || await AtAsync(from) is not { } before || await AtAsync(through) is not { } after)
             return [];
         FrontendChange[] changed = [.. after.State.ChangesSince(before.State)];
         Change[] differences =
@@ -26,6 +25,10 @@ internal static class ServiceDifference
         ];
         var causes = await CausesAsync(services, before.Ordering, after.Ordering, differences.Select(d => d.Told!.Value.Subject), cancellationToken);
         return differences.Select(d => (causes.GetValueOrDefault(d.Told!.Value.Subject), d.Entry));
+
+        async Task<PastServices?> AtAsync(Moment moment) =>
+            await ServiceHistory.Instance.AtAsync(services, FeatureJournal.TimeOf(node, moment.Time), cancellationToken) is { } past
+                ? PastServices.Of(past) : null;
     }
 
     private static StateItem ScopeOf(ServiceState state) => new("services", Scope, "", [("for", Names.Of(state.Scope))], new ToldBy(default, Scope));
@@ -38,7 +41,7 @@ internal static class ServiceDifference
         var f = frontend;
         yield return new StateItem("service", KeyOf(f.Id), f.ToString(),
             [
-                ("addresses", string.Join(",", f.Addresses)), ("port", $"{new PolicyPort(f.Protocol, f.Port)}"), ("node port", OrNothing(f.NodePort)),
+                ("addresses", string.Join(",", f.Addresses)), ("port", $"{new PortRange(f.Protocol, f.Port)}"), ("node port", OrNothing(f.NodePort)),
                 ("affinity seconds", OrNothing(f.AffinitySeconds)), ("internal policy", Names.Of(f.InternalPolicy)),
                 ("external policy", Names.Of(f.ExternalPolicy)), ("source ranges", f.SourceRanges is { } ranges ? $"[{string.Join(",", ranges)}]" : ""),
                 ("health check node port", OrNothing(f.HealthCheckNodePort)),

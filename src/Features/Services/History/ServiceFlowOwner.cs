@@ -1,12 +1,13 @@
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.Services;
 
 /// <summary>The flows of Services follow from a stream that is in another journal and has the node's name.</summary>
 internal sealed class ServiceFlowOwner : IFlowOwner
 {
-    public FlowKind Kind => FlowKind.Service;
+    public FlowKind Kind => ServicesFeature.FlowKind;
 
     public IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node) => [ServiceEvents.Stream(node)];
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.Services;
 
 /// <summary><c>/v1/services</c>: the Services that this node serves, and by which endpoints.</summary>
 /// <param name="Scope">For whom its flows do that; <c>off</c>: kube-proxy serves them all, and <paramref name="Frontends"/> is empty.</param>
@@ -24,7 +26,7 @@ public sealed record FrontendEntry(
     string Namespace,
     string Name,
     string PortName,
-    PolicyPort Port,
+    PortRange Port,
     ImmutableArray<FrontendAddressEntry> Addresses,
     int? NodePort,
     int? AffinitySeconds,
@@ -48,3 +50,8 @@ public sealed record EndpointEntry(IpAddress Address, int Port, bool Cluster, bo
 /// <param name="Service"><c>namespace/name</c>.</param>
 /// <param name="Message">Which field, what is wrong with it, and what to do.</param>
 public sealed record ServiceFaultEntry(string Service, string Message);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(ServicesAnswer))]
+public sealed partial class ServiceAnswerJson : JsonSerializerContext;

@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
-using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Says on Services which node answers for their addresses, or why none does, by one Event for each change.</summary>
 /// <remarks>All agents know the same, so only the one with the singletons says it. Lives on the event loop.</remarks>

@@ -1,23 +1,20 @@
 using System.Globalization;
 using Fabric.Agent.Endpoints;
-using Fabric.Cluster;
-using Fabric.History;
-using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The admin routes for virtual IPs: their owners, and the nodes that announce them.</summary>
 /// <param name="read">Called on the event loop.</param>
 public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.State? Addresses, KnownPlaces Places)> read) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new(AdminPaths.Addresses, AddressesAsync), new(AdminPaths.AddressPlaces, AssignmentsAsync, "after")];
+    public IEnumerable<AdminRoute> Routes => [new(VirtualIpPaths.Addresses, AddressesAsync), new(VirtualIpPaths.AddressPlaces, AssignmentsAsync, "after")];
 
     private async Task AddressesAsync(AdminRequest request)
     {
         var facts = await reader.ReadAsync(request.Aborted);
         var (addresses, places) = await reader.OnLoopAsync(() => Task.FromResult(read()), request.Aborted);
         var answer = FloatingAnswers.Addresses(facts.Now, addresses ?? new ClusterAddresses().Initial, places.State, NodeAnswers.Cluster(facts.Cluster));
-        await request.WriteAsync(answer, AdminJson.Default.AddressesAnswer);
+        await request.WriteAsync(answer, VirtualIpAnswerJson.Default.AddressesAnswer);
     }
 
     private async Task AssignmentsAsync(AdminRequest request)

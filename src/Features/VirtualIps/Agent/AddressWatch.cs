@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
 /// Notices when a node can't answer for its addresses any more: another one whose machine is silent, or this one, whose Open vSwitch is away or that is

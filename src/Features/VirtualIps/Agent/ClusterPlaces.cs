@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Cluster;
-using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The cluster's virtual IPs and their nodes, as this agent knows them from the store and from other agents.</summary>
-internal sealed class ClusterPlaces(
+public sealed class ClusterPlaces(
     ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressPlaces.State> places, OtherAgents others) : IAddressPlaces
 {
     private KnownPlaces? _told;
@@ -62,4 +61,4 @@ internal sealed class ClusterPlaces(
 
 /// <param name="IsAlone">Whether this agent has lost the others.</param>
 /// <param name="AskAsync">Asks a node's agent what it knows beyond an event of the stream; null if it does not answer.</param>
-internal sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownPlaces?>> AskAsync);
+public sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownPlaces?>> AskAsync);

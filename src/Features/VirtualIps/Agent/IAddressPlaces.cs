@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>What the cluster says of its addresses, and what this node tells it. Lives on the event loop.</summary>
 internal interface IAddressPlaces

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>A protocol by which nodes attract the traffic for virtual IPs.</summary>
 /// <remarks>Used on the event loop. Failures are <see cref="Datapath.Drivers.KernelException"/>, and the call is repeated.</remarks>

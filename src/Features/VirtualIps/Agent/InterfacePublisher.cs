@@ -6,7 +6,7 @@ using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Tells the cluster which interfaces and addresses this node has, and which of them have a link.</summary>
 /// <remarks>Lives on the event loop.</remarks>

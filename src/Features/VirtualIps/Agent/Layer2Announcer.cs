@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
-using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The one node to which an address is assigned answers ARP and NDP for it.</summary>
 /// <remarks>The kernel drops addresses that are not renewed. So a restart of the agent moves nothing, and a dead agent can't keep them.</remarks>

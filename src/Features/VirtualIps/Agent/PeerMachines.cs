@@ -1,7 +1,7 @@
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>How long other nodes' machines have not answered this one, whatever their agents do.</summary>
 /// <remarks>Lives on the event loop.</remarks>

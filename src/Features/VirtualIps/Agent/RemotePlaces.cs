@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using Fabric.Agent.Remoting;
-using Fabric.Cluster;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Asks another agent which node answers for which address: it may reach the cluster store when this one does not.</summary>
 /// <param name="remoting">Null: other agents can't be asked.</param>
@@ -18,7 +17,7 @@ internal sealed class RemotePlaces(AgentRemoting? remoting, NodeFold fold)
         if (remoting is null)
             return null;
         var underlay = fold.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
-        var question = string.Create(CultureInfo.InvariantCulture, $"{AdminPaths.AddressPlaces}?after={after}");
+        var question = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressPlaces}?after={after}");
         var status = 0;
         using var body = new MemoryStream();
         try

@@ -4,25 +4,26 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
 using Fabric.Cluster;
-using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
+using Fabric.Linux;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
-internal static class AddressesFeature
+internal static class VirtualIpParts
 {
     /// <summary>This node answers for addresses of the cluster that are placed here, and notices when another one can't any more.</summary>
     public static IServiceCollection AddAddresses(this IServiceCollection services) => services
-        .AddClusterStream(ClusterAddresses.Stream, FollowedStreams.Addresses)
-        .AddClusterStream(AddressPlaces.Stream, FollowedStreams.AddressPlaces)
+        .AddClusterStream(ClusterAddresses.Stream, VirtualIpStreams.Addresses)
+        .AddClusterStream(AddressPlaces.Stream, VirtualIpStreams.AddressPlaces)
         .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
             : new KubernetesAddressObjects(api, s.GetServices<Func<SingletonTerm, IAddressClaimSource>>().Select(create => create(term)),
                 s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetRequiredService<AgentLog>().Warn))
-        .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<SingletonTerm, IAddressObjects?>>()(term)))
+        .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<SingletonTerm, IAddressObjects?>>()(term),
+            s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))
         .AddSingleton(s =>
         {
             var remoting = s.GetService<AgentRemoting>();
@@ -63,4 +64,17 @@ internal static class AddressesFeature
         Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (places.Addresses, places.State);
         return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
     });
+
+    public static LinuxFloatingAddresses OpenFloatingAddresses(IServiceProvider services)
+    {
+        try
+        {
+            return new LinuxFloatingAddresses(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
+                services.GetRequiredService<AgentLog>().Warn);
+        }
+        catch (SystemCallException e)
+        {
+            throw new AgentException($"{e.Message}; the agent needs the capability NET_RAW", e);
+        }
+    }
 }

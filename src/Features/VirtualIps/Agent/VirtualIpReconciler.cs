@@ -4,7 +4,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Keeps one protocol's announcements equal to the addresses that it selects for this node. A node that can't forward withdraws all.</summary>
 /// <remarks>Lives on the event loop.</remarks>

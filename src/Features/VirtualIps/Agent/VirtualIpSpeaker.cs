@@ -2,11 +2,10 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Messages;
 
-namespace Fabric.Node.Addresses;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Announces virtual IPs from this node by each registered protocol. A protocol that fails does not delay the others.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.Cluster.ClusterAddresses;
+using static Fabric.VirtualIps.ClusterAddresses;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>Which address a holder gets, or why it gets none.</summary>
 internal static class AddressAllocator

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
-using static Fabric.Cluster.ClusterAddresses;
+using static Fabric.VirtualIps.ClusterAddresses;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>Finds addresses without a search through all of them, because thousands of Services may ask at once.</summary>
 /// <param name="Taken">All that are held or rest.</param>

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>Where an address goes that is new, or can't stay.</summary>
 public sealed partial class AddressPlaces

@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>Each address that somebody has is at one node, and that node may and can answer for it. If there is none, it is at no node.</summary>
 /// <remarks>
@@ -94,7 +95,7 @@ public sealed partial class AddressPlaces : IEntity<AddressPlaces.State>
 
     public string StateManifest => "address-places-state/1";
 
-    public JsonTypeInfo<State> StateJson => ClusterJson.Default.AddressPlacesState;
+    public JsonTypeInfo<State> StateJson => VirtualIpStateJson.Default.AddressPlacesState;
 
     public State Initial { get; } = new([], ImmutableSortedDictionary<NodeName, string>.Empty, ImmutableSortedDictionary<NodeName, Failure>.Empty,
         ImmutableSortedDictionary<IpAddress, Place>.Empty);

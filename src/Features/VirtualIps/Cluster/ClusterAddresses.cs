@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>
 /// An address has one holder, or several that share it by one key and have no port in common. A holder has at most one address of each family.
@@ -129,7 +130,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 
     public string StateManifest => "cluster-addresses-state/1";
 
-    public JsonTypeInfo<State> StateJson => ClusterJson.Default.ClusterAddressesState;
+    public JsonTypeInfo<State> StateJson => VirtualIpStateJson.Default.ClusterAddressesState;
 
     public State Initial { get; } = new(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>>.Empty, ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>>.Empty,

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>Which node answers for which address, as one agent knows it.</summary>
 /// <param name="SequenceNr">The last event of the stream that the state includes.</param>
@@ -9,9 +9,9 @@ public sealed record KnownPlaces(long SequenceNr, AddressPlaces.State? State)
 {
     /// <summary>This, as JSON for an agent that has read the stream up to an event.</summary>
     public byte[] ToJson(long after) =>
-        JsonSerializer.SerializeToUtf8Bytes(SequenceNr > after ? this : this with { State = null }, ClusterJson.Default.KnownPlaces);
+        JsonSerializer.SerializeToUtf8Bytes(SequenceNr > after ? this : this with { State = null }, VirtualIpStateJson.Default.KnownPlaces);
 
     /// <exception cref="JsonException">It is no such answer.</exception>
     public static KnownPlaces Parse(ReadOnlySpan<byte> json) =>
-        JsonSerializer.Deserialize(json, ClusterJson.Default.KnownPlaces) ?? throw new JsonException("the answer is empty");
+        JsonSerializer.Deserialize(json, VirtualIpStateJson.Default.KnownPlaces) ?? throw new JsonException("the answer is empty");
 }

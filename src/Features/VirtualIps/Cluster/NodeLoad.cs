@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps;
 
 /// <summary>How many addresses each node has that can answer for some.</summary>
-internal sealed class NodeLoad(IEnumerable<NodeName> nodes)
+public sealed class NodeLoad(IEnumerable<NodeName> nodes)
 {
     private readonly SortedDictionary<NodeName, int> _counts = new(nodes.ToDictionary(n => n, _ => 0));
     private readonly Dictionary<NodeName, uint> _hashes = [];

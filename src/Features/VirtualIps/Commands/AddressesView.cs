@@ -1,8 +1,7 @@
 using System.Globalization;
 using Fabric.CommandLine.Output;
-using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary>The addresses that belong to the cluster as text.</summary>
 internal static class AddressesView
@@ -24,7 +23,8 @@ internal static class AddressesView
             var isUsed = e.State == "used";
             string[] more = verbose ? [e.Pool, isUsed ? Words.Time(e.Since, a.At) : "", e.Place?.Among is { } among ? Words.List(among) : ""] : [];
             addresses.Add(isUsed
-                ? [e.Address.ToString(), e.Holder.ToString(), .. more, e.Place?.Node?.Value, Words.Time(e.Place?.Since, a.At), e.Place?.Reason ?? "not known yet"]
+                ? [e.Address.ToString(), e.Holder.ToString(), .. more, e.Place?.Node?.Value, Words.Time(e.Place?.Since, a.At),
+                    e.Place?.Reason ?? "not known yet"]
                 : [e.Address.ToString(), "", .. more, "", Words.Time(e.Since, a.At), $"quarantined: {e.Holder} had it last"]);
         }
         addresses.Write(output, Terminal.Columns(verbose));
@@ -32,7 +32,7 @@ internal static class AddressesView
             WriteNodes(a, output);
         else
             WriteOthers(a, output);
-        output.Write(a.AsOf is null ? $"as {a.Node} knows them; store: {StatusView.Cluster(a.Cluster, a.At)}\n" : $"as {a.Node} knew them\n");
+        output.Write(a.AsOf is null ? $"as {a.Node} knows them; store: {Words.Cluster(a.Cluster, a.At)}\n" : $"as {a.Node} knew them\n");
     }
 
     private static void WriteNodes(AddressesAnswer a, TextWriter output)

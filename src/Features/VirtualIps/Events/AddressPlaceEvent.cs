@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.VirtualIps;
 
 /// <summary>The stream <c>address-places/CLUSTER</c>: which node answers for which address of the cluster, and why.</summary>
 public abstract record AddressPlaceEvent : IEvent

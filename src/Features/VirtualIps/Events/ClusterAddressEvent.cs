@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.VirtualIps;
 
 /// <summary>The stream <c>addresses/CLUSTER</c>: addresses that belong to the cluster and not to a node, and who has them.</summary>
 public abstract record ClusterAddressEvent : IEvent
@@ -46,10 +47,11 @@ public abstract record ClusterAddressEvent : IEvent
 }
 
 /// <summary>The Kubernetes object that has an address.</summary>
-/// <param name="Kind">Service or EgressAddress.</param>
+/// <param name="Kind">Such as Service.</param>
 /// <param name="Namespace">Empty for a kind without namespaces.</param>
 /// <param name="Uid">Another object of the same name has another one.</param>
-public sealed record AddressHolder(string Kind, string Namespace, string Name, string Uid)
+public sealed record AddressHolder([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string Namespace,
+    [property: Redact(Sensitive.Service)] string Name, [property: Redact(Sensitive.Uid)] string Uid)
 {
     public override string ToString() => Namespace.Length == 0 ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";
 }

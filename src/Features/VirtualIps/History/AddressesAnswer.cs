@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
 
-namespace Fabric.Messages;
+namespace Fabric.VirtualIps;
 
 /// <summary><c>/v1/addresses</c>: the addresses that belong to the cluster, and which nodes answer for them, as this node knows it.</summary>
 /// <param name="Node">The node whose agent or journal tells it.</param>
@@ -38,3 +40,8 @@ public sealed record AddressPlaceEntry(
 /// <param name="Reason">Why it does not answer; null if it is ready.</param>
 /// <param name="Since">When it failed; null if it did not.</param>
 public sealed record AddressNodeEntry(NodeName Node, string State, int Addresses, string? Reason, DateTimeOffset? Since);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(AddressesAnswer))]
+public sealed partial class VirtualIpAnswerJson : JsonSerializerContext;

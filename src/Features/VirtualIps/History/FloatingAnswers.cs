@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Cluster;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.VirtualIps;
 
 /// <summary>The addresses that belong to the cluster, who has them, and which nodes answer for them.</summary>
 public static class FloatingAnswers
@@ -37,5 +37,16 @@ public static class FloatingAnswers
                 .Concat(places.Barred.Select(b => new AddressNodeEntry(b.Key, "barred", 0, b.Value, null)))
                 .OrderBy(n => n.Node),
         ];
+    }
+
+    /// <exception cref="HistoryException">The journal does not tell who had which address then.</exception>
+    public static async Task<AddressesAnswer> AddressesAsync(this PastAnswers answers, CancellationToken cancellationToken)
+    {
+        var addresses = await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.Addresses, answers.At.State.Ordering, cancellationToken)
+            ?? throw new HistoryException($"the journal at {answers.History.Path} does not tell who had which address of the cluster at #{answers.At.State.Ordering}: "
+                + "this node had not read that yet, or retention has dropped it; fabric events --kind observed shows what is left");
+        var places = await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.AddressPlaces, answers.At.State.Ordering, cancellationToken);
+        var asOf = answers.At.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = addresses.StoppedAt ?? places?.StoppedAt } : answers.At.AsOf;
+        return Addresses(answers.At with { AsOf = asOf }, addresses.State, places?.State);
     }
 }

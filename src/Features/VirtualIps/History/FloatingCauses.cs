@@ -1,29 +1,30 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Fabric.Actors;
-using Fabric.Cluster;
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.History;
+namespace Fabric.VirtualIps;
 
 /// <summary>Says who has an address of the cluster, which node answers for it, and how that came: from the pool to the holder to the node.</summary>
-public sealed class FloatingCauses(NodeHistory history)
+internal sealed class FloatingCauses(NodeHistory history)
 {
     /// <returns>Nothing if the address is in no pool, nobody has it, and it does not rest; or if the journal does not know.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<ImmutableArray<AddressFinding>> ExplainAsync(IpAddress address, Moment moment, CancellationToken cancellationToken)
     {
-        if (await PastStreams.ReadAsync(history.Journal, FollowedStreams.Addresses, moment.Ordering, cancellationToken) is not { State: var state })
+        if (await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.Addresses, moment.Ordering, cancellationToken) is not { State: var state })
             return [];
         var found = ImmutableArray.CreateBuilder<AddressFinding>();
         if (state.Held.TryGetValue(address, out var uses))
         {
-            var places = await PastStreams.ReadAsync(history.Journal, FollowedStreams.AddressPlaces, moment.Ordering, cancellationToken);
+            var places = await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressPlaces, moment.Ordering, cancellationToken);
             var where = places?.State.Places.GetValueOrDefault(address) is not { } place ? "; its announcing node is not known"
                 : place.Node is { } node ? $", and node {node} announces it: {place.Reason}" : $", and no node announces it: {place.Reason}";
             foreach (var use in uses)
-                found.Add(new AddressFinding($"{address} is {use.Holder}'s{where}", await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
+                found.Add(new AddressFinding($"{address} is {use.Holder}'s{where}",
+                    await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
         }
         else if (state.Resting.TryGetValue(address, out var rest))
         {

@@ -1,4 +1,4 @@
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The commands that take bgpd from its state to a configuration. Only a neighbor whose own settings change loses its session.</summary>
 internal static class FrrChanges

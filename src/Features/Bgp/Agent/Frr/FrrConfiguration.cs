@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Fabric.Messages;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>A plan as the commands of bgpd and bfdd.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The files that <c>fabric-frr</c> and the agent keep in FRR's directory.</summary>
 internal static class FrrFiles

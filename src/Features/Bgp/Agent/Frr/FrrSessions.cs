@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Messages;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Reads the state of bgpd's sessions.</summary>
 internal sealed class FrrSessions(TimeProvider time)

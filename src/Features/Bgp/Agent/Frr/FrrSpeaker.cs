@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using Fabric.Agent.Base;
-using Fabric.Messages;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Drives the FRR that <c>fabric-frr</c> runs: by commands while it runs, and by the files that it starts with.</summary>
 internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpeaker

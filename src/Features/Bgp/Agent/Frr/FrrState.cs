@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>What bgpd is configured with, as far as <see cref="FrrChanges"/> compares it.</summary>
 internal sealed class FrrState

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Fabric.Node.Bgp.Frr;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The socket on which an FRR daemon takes vtysh's commands. It connects when it is needed.</summary>
 /// <remarks>A command ends with NUL. Its output ends with three NULs and a status, which is 0 for success.</remarks>

@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
-using Fabric.Messages;
-using static Fabric.Node.Bgp.Objects.BgpFields;
+using static Fabric.Bgp.Agent.BgpFields;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Which routes go to which peers. A missing selector selects all.</summary>
-/// <param name="Pools">The AddressPools whose LoadBalancer IPs and egress IPs it advertises; empty: any address.</param>
+/// <param name="Pools">The AddressPools whose virtual IPs it advertises; empty: any address.</param>
 /// <param name="Prepend">How often the local AS is repeated in the path.</param>
 internal sealed record BgpAdvertisement(string Name, ImmutableArray<BgpRouteKind> Kinds, ObjectSelector? NodeSelector, ObjectSelector? PeerSelector,
     ObjectSelector? ServiceSelector, ImmutableArray<string> Pools, ImmutableArray<string> Communities, uint? LocalPreference, uint Prepend);
@@ -28,7 +27,8 @@ internal static class BgpAdvertisementReader
                 .. kinds.Select((kind, i) => Enum.GetNames<BgpRouteKind>().Contains(kind) ? Enum.Parse<BgpRouteKind>(kind)
                     : throw new FormatException($"spec.advertise[{i}] must be one of {names}, not '{Short(kind)}'")),
             ],
-            spec.NodeSelector?.Checked("spec.nodeSelector"), spec.PeerSelector?.Checked("spec.peerSelector"), spec.ServiceSelector?.Checked("spec.serviceSelector"),
+            spec.NodeSelector?.Checked("spec.nodeSelector"), spec.PeerSelector?.Checked("spec.peerSelector"),
+                spec.ServiceSelector?.Checked("spec.serviceSelector"),
             spec.AddressPools ?? [], Communities("spec.communities", spec.Communities ?? []),
             spec.LocalPreference is null ? null : Number("spec.localPreference", spec.LocalPreference, 0, uint.MaxValue),
             Number("spec.asPathPrepend", spec.AsPathPrepend ?? 0, 0, MaxPrepend));

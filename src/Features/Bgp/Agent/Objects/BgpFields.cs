@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Fabric.Messages;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>Turns users' values into typed ones. Only these reach FRR's configuration, so no text can become a command there.</summary>
 /// <remarks>Each method throws a <see cref="FormatException"/> that names the field.</remarks>

@@ -4,7 +4,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>The cluster's valid BGP objects, the oldest first, and the faults of the others.</summary>
 /// <param name="Faults">By the objects' uids.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>A BGPPeer (fabric.cni.dev/v1alpha1). Its CustomResourceDefinition describes the fields.</summary>
 internal sealed record BgpPeerObject(ObjectMeta Metadata, BgpPeerSpec? Spec = null, BgpObjectStatus? Status = null) : IApiObject

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using static Fabric.Node.Bgp.Objects.BgpFields;
+using static Fabric.Bgp.Agent.BgpFields;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>A router that some nodes peer with.</summary>
 /// <param name="NodeSelector">Null: all nodes.</param>

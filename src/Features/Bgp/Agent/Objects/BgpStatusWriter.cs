@@ -5,7 +5,7 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>On the leader, says in each BGP object's status whether it is valid. Lives on the event loop.</summary>
 internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluster, IKubernetesApi api, TimeProvider time, AgentLog log) : IAgentPart
@@ -54,6 +54,7 @@ internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluste
             return;
         var patch = new BgpStatusPatch(new ObjectMeta(ResourceVersion: meta.ResourceVersion), new BgpObjectStatus(meta.Generation, [ready]));
         await api.PatchAsync(
-            kind, null, meta.Name!, new ApiPatch.Merge(JsonSerializer.SerializeToUtf8Bytes(patch, BgpObjectJson.Default.BgpStatusPatch)), "status", cancellationToken);
+            kind, null, meta.Name!, new ApiPatch.Merge(JsonSerializer.SerializeToUtf8Bytes(patch, BgpObjectJson.Default.BgpStatusPatch)), "status",
+                cancellationToken);
     }
 }

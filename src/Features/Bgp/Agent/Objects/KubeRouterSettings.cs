@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using YamlDotNet.RepresentationModel;
-using static Fabric.Node.Bgp.Objects.BgpFields;
+using static Fabric.Bgp.Agent.BgpFields;
 
-namespace Fabric.Node.Bgp.Objects;
+namespace Fabric.Bgp.Agent;
 
 /// <summary>What kube-router's annotations say on a Node.</summary>
 /// <param name="Asn">Replaces the local AS of every peer.</param>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Flannel;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reads the annotations in which flannel publishes a node's VXLAN devices: one for each IP family.</summary>
 internal static class FlannelNode

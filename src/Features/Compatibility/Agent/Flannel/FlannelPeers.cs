@@ -1,12 +1,13 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Linux.Route;
 
-namespace Fabric.Node.Compatibility.Flannel;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run flannel.</summary>
 /// <remarks>
@@ -52,4 +53,11 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
             return new ForeignPeer(null, $"node {peer.Metadata.Name} can't be reached through flannel's overlay: {e.Message}");
         }
     }
+}
+
+/// <summary>Refuses the start on a node that still has flannel's devices.</summary>
+internal sealed class FlannelStart : IStartStep
+{
+    public Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) =>
+        Task.FromResult<Action<NodeOptions>?>(start.Raw.Text("flannel-peers") == "on" ? _ => FlannelPeers.RefuseLeftovers() : null);
 }

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Compatibility.KVSwitch;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What k-vswitch says of a node, which has the object's name.</summary>
 public sealed record VSwitchConfigObject(ObjectMeta Metadata, VSwitchConfigSpec? Spec = null) : IApiObject

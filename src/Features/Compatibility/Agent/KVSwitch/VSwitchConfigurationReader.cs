@@ -1,6 +1,6 @@
 using Fabric.Agent.CniSpec;
 
-namespace Fabric.Node.Compatibility.KVSwitch;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reads configurations of k-vswitch, whose pods attach to Fabric's own bridge.</summary>
 internal sealed class VSwitchConfigurationReader : ConfigurationReader

@@ -7,7 +7,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.KVSwitch;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run k-vswitch.</summary>
 public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log) : IAgentPart

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using Fabric.Agent.Options;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.KVSwitch;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Settings of k-vswitch, by its own keys.</summary>
 /// <param name="Source">Where they stand, for messages.</param>

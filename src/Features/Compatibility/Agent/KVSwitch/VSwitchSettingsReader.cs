@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Agent.Base;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Compatibility.KVSwitch;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// Reads how k-vswitch is set up in this cluster: from its ConfigMap, and without one from the VSwitchConfig objects, into which its controller writes

@@ -9,7 +9,7 @@ using Fabric.Messages;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.Linen;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What a pod of the plugin Linen needs, as it stands in <c>external_ids</c> of the Open vSwitch bridge until the pod is gone.</summary>
 /// <param name="Network">The CNI network's name, by which GC goes.</param>

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Linen;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What a configuration of the plugin Linen asks for. Its keys are below <c>runtimeConfig.ovs</c>, or beside <c>type</c>.</summary>
 /// <param name="OvsBridge">The Open vSwitch bridge that connects the nodes.</param>

@@ -4,14 +4,14 @@ using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Compatibility.Linen;
+namespace Fabric.Compatibility.Agent;
 
-internal static class LinenFeature
+internal static class LinenParts
 {
     /// <summary>Pods of the plugin Linen, whose bridges are joined across nodes.</summary>
     public static IServiceCollection AddLinen(this IServiceCollection services) => services.AddPart(s =>
     {
         var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
         return s.Make<LinenService>(new LinenBridges(() => ovs.IsConnected ? ovs.Database : null, options.DatapathType), options.Bridge.Value);
-    }).AddSingleton<IChainedPlugin>(s => s.GetRequiredService<LinenService>());
+    }).AddSingleton<SwitchTakeOver>(LinenBridges.TakeOverAsync).AddSingleton<IChainedPlugin>(s => s.GetRequiredService<LinenService>());
 }

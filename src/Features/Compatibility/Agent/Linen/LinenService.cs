@@ -11,7 +11,7 @@ using Fabric.Linux.Route;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.Compatibility.Linen;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// Answers calls for the plugin Linen, which follows the plugin <c>bridge</c> in a list and connects its pods across nodes. Lives on the event loop.

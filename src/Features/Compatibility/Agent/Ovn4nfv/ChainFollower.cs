@@ -5,7 +5,7 @@ using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Follows NetworkChaining objects and the pods that they lead through. Used on one loop.</summary>
 /// <remarks>
@@ -166,7 +166,8 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
                 [
                     .. json.RootElement.EnumerateArray().Select(e =>
                         AddressPrefix.TryParse(Text(e, "ip_address"), CultureInfo.InvariantCulture, out var address) && !address.Address.IsV6
-                        && MacAddress.TryParse(Text(e, "mac_address"), CultureInfo.InvariantCulture, out var mac) ? new ChainInterface(address.Address, mac) : null)
+                        && MacAddress.TryParse(Text(e, "mac_address"), CultureInfo.InvariantCulture, out var mac)
+                            ? new ChainInterface(address.Address, mac) : null)
                         .OfType<ChainInterface>(),
                 ];
             }

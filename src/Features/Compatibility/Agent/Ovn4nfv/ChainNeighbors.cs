@@ -10,7 +10,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Deletes the neighbor entries of this node's pods that a change of chains has made wrong.</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tells NetworkChaining objects what became of them. No virtual network comes from them.</summary>
 /// <remarks>An instance serves one term of the singletons' holder, on one loop. Each node does its own part in the chains.</remarks>
@@ -46,7 +46,8 @@ public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName 
             {
                 // Nothing is left to be done for a deleted chain: each node sees that it is gone.
                 isDone &= await _writer.TryWriteAsync(stored, new NetworkAnswer(IsKept: false, new NetworkReport(
-                    stored.Metadata.Generation ?? 0, null, [], 0, IsReady: fault is null, fault is null ? "Created" : "Invalid", fault ?? "")), cancellationToken);
+                    stored.Metadata.Generation ?? 0, null, [], 0, IsReady: fault is null, fault is null ? "Created" : "Invalid", fault ?? "")),
+                        cancellationToken);
             }
             if (isDone)
                 await _chains.Changed.WaitAsync(seen, cancellationToken);

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// A chain with the pods that it leads through now. It says whose packets each of them passes on, and by which routes. Chains are for IPv4, as those of

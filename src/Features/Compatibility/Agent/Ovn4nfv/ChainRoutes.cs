@@ -6,7 +6,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Sets in running pods what chains ask of them: IPv4 routes, and forwarding. A few netlink calls, which block for well under a millisecond.</summary>
 /// <remarks>Fabric's own routes have a protocol number of their own, so they are found again, and those of others stay.</remarks>

@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What a NetworkChaining object asks for: traffic between the networks at its ends passes through pods, one after the other.</summary>
 /// <param name="Namespace">The namespace of the pods that the chain leads through.</param>

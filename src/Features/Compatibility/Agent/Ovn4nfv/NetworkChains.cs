@@ -7,10 +7,10 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// This node's part in the chains that NetworkChaining objects ask for: which pods pass on packets on its networks, and the routes of its own pods.
@@ -92,7 +92,8 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         {
             if (plan is null)
                 continue;
-            var cause = new ObjectRef("NetworkChaining", stored.Metadata.Namespace!, stored.Metadata.Name!, stored.Metadata.Uid!, stored.Metadata.ResourceVersion!);
+            var cause = new ObjectRef("NetworkChaining", stored.Metadata.Namespace!, stored.Metadata.Name!, stored.Metadata.Uid!,
+                stored.Metadata.ResourceVersion!);
             transits.AddRange(plan.Transits().Where(t => t.Transit.Node != node || PortOf(t.Network, t.Transit) is not null)
                 .Select(t => (t.Network, t.Transit, cause)));
             for (var i = 0; i < plan.Hops.Length; i++)
@@ -150,7 +151,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         }
     }
 
-    private bool IsOf(ChainEnd end, PolicyPod pod) => end.Pods?.Matches(pod.Labels) == true
+    private bool IsOf(ChainEnd end, PodInfo pod) => end.Pods?.Matches(pod.Labels) == true
         && (end.Namespaces is null || end.Namespaces.Matches(_namespaces.Objects.GetValueOrDefault(new ObjectKey(null, pod.Namespace))?.Metadata.Labels));
 
     private IEnumerable<AttachmentId> PortsOf(string ns, string name, NetworkName network) => fold.State.Ports

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>How ovn4nfv's objects are read and written: as <see cref="IApiObject"/>s are.</summary>
 [JsonSourceGenerationOptions(

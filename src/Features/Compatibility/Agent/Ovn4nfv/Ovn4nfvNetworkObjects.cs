@@ -4,7 +4,7 @@ using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>The objects of one kind of ovn4nfv, each of which asks for a virtual network.</summary>
 /// <remarks>Objects that can't be read must not hold up those of other kinds, so until they can be there are none.</remarks>

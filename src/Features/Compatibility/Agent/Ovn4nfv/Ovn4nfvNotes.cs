@@ -3,7 +3,7 @@ using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Warnings to the users of ovn4nfv's objects, as Events on the object. Used on one loop.</summary>
 /// <param name="node">The node that the Events name as their source.</param>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>An object by which users of ovn4nfv and Nodus ask for a network. All of their kinds are read in this form.</summary>
 public sealed record Ovn4nfvObject(ObjectMeta Metadata, Ovn4nfvSpec? Spec = null, Ovn4nfvStatus? Status = null) : IApiObject;

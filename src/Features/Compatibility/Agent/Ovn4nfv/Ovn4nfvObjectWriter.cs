@@ -5,7 +5,7 @@ using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tells an object of ovn4nfv what became of its network: by <c>status.state</c>, which its users read, and by Events with the reason.</summary>
 /// <remarks>Each write is a patch of what differs, so the object's other fields stay. Used on one loop.</remarks>

@@ -9,9 +9,9 @@ using Fabric.Kubernetes;
 using Fabric.Linux;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
-internal static class Ovn4nfvFeature
+internal static class Ovn4nfvParts
 {
     /// <summary>What ovn4nfv's objects ask for: virtual networks, this node's interfaces in provider networks, and its pods' routes in chains.</summary>
     public static IServiceCollection AddOvn4nfv(this IServiceCollection services) => services

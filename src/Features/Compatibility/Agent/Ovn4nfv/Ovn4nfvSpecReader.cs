@@ -4,7 +4,7 @@ using System.Text.Json;
 using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reads the spec of an object of ovn4nfv as that of a virtual network. If a field can't be read, the fault names its path.</summary>
 internal static class Ovn4nfvSpecReader
@@ -23,7 +23,8 @@ internal static class Ovn4nfvSpecReader
             if (spec.Config is { } config)
                 spec = Parse(config);
             if (spec.Name is { Length: > 0 } other)
-                name = NetworkName.TryParse(other, CultureInfo.InvariantCulture, out var given) ? given : throw new FormatException($"the network's name can't be '{other}'");
+                name = NetworkName.TryParse(other, CultureInfo.InvariantCulture, out var given)
+                    ? given : throw new FormatException($"the network's name can't be '{other}'");
             ImmutableArray<NetworkSubnet> subnets = spec.Subnet is not null
                 ? [Subnet("spec", new Ovn4nfvSubnet(spec.Subnet, spec.Gateway))]
                 : [.. First("spec.ipv4Subnets", spec.Ipv4Subnets), .. First("spec.ipv6Subnets", spec.Ipv6Subnets)];

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>The interface of nodes that a ProviderNetwork joins its pods with.</summary>
 /// <param name="LogicalName">A VLAN interface on it, which is joined in its stead where a node has one; null for an interface without tags.</param>

@@ -10,7 +10,7 @@ using Fabric.Kubernetes;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Joins interfaces of this node with the networks that ProviderNetwork objects ask for, and gives them back when the objects are gone.</summary>
 /// <remarks>

@@ -2,7 +2,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.Ovn4nfv;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>VLAN interfaces that the agent makes on an interface with the node's own address, which thus stays where it is.</summary>
 /// <remarks>The kernel gives frames with the tag to the VLAN interface, and all others to whoever had them before.</remarks>

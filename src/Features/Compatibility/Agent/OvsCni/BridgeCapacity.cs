@@ -3,10 +3,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>The changes to a Node's <c>status.capacity</c> that make its bridges appear there as <see cref="BridgeResources"/>.</summary>
 /// <remarks>

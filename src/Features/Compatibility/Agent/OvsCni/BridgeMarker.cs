@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Keeps the Node's resources in step with the bridges of Open vSwitch. It writes as soon as either has changed.</summary>
 /// <remarks>

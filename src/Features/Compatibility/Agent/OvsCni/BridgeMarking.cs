@@ -5,7 +5,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Shows Open vSwitch's bridges among the Node's resources, as ovs-cni's marker does.</summary>
 /// <remarks>Lives on the event loop.</remarks>

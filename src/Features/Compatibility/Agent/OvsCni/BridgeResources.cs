@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Fabric.Agent.Options;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// How Open vSwitch's bridges appear among a Node's resources: <c>status.capacity["PREFIX/BRIDGE"]</c>, so that pods that need a

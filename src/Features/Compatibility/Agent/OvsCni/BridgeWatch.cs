@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Datapath;
 using Fabric.Ovs.Ovsdb;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>The names of all bridges of Open vSwitch, whoever made them, as soon as its database has them.</summary>
 /// <remarks>

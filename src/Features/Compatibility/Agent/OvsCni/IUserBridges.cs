@@ -3,7 +3,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What the node needs of bridges that are not Fabric's: the ports of its own pods there, and nothing else.</summary>
 /// <remarks>

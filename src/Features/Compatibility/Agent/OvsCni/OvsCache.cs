@@ -7,7 +7,7 @@ using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>
 /// Files by which ovs-cni knows at a DEL what it has attached: one for each attachment, <c>CONTAINER-IFNAME</c>, and one more for each of its mirror

@@ -1,4 +1,4 @@
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Keys of external_ids by which ovs-cni finds its rows. Fabric writes them too, so that either can delete what the other has attached.</summary>
 public static class OvsCniIds

@@ -8,9 +8,9 @@ using Fabric.Datapath.Reconcile;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
-internal static class OvsCniFeature
+internal static class OvsCniParts
 {
     /// <summary>ovs-cni's plugins and its marker, with this machine's Open vSwitch and ovs-cni's cache files.</summary>
     public static IServiceCollection AddOvsCni(this IServiceCollection services, NodeOptions options)
@@ -18,7 +18,8 @@ internal static class OvsCniFeature
         services.AddOvsCniPlugins().AddSingleton(new WatchedPath(OvsCache.Folder))
             .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
             .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetRequiredService<AgentLog>()));
-        return options is { Kubernetes: not null, BridgeResources: { } resources } ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
+        return options is { Kubernetes: not null, Compatibility.BridgeResources: { } resources }
+            ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
     }
 
     /// <summary>Pods' ports and mirrors on the registered <see cref="IUserBridges"/>.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reads the configurations of ovs-cni's three plugins. Their extension is an <see cref="OvsNetwork"/> or <see cref="OvsMirrors"/>.</summary>
 internal sealed class OvsConfigurationReader : ConfigurationReader

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Fabric.Agent.CniSpec;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>ovs-cni's file of defaults. The CNI binary reads it on the host, and puts its text into the configuration.</summary>
 internal static class OvsFlatFile

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>The MAC that ovs-cni derives from a pod's first address, so that an address has the same MAC in whichever pod it is.</summary>
 internal static class OvsMac

@@ -8,7 +8,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Answers the calls of ovs-cni's mirror plugins. The port that the list's first plugin has made gets or gives up parts in mirrors.</summary>
 /// <remarks>
@@ -111,7 +111,8 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
         var (attachment, wanted) = (request.Attachment!.Value, request.Configuration.Mirrors!);
         if (await FindAsync(request, OwnPort(attachment), cancellationToken) is not { } place)
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
-        string[] missing = [.. wanted.Uses.Where(use => !place.Bridge.Mirrors.Any(m => m.Has(place.Port.Name, use))).Select(use => $"the port is not in mirror {use}")];
+        string[] missing =
+            [.. wanted.Uses.Where(use => !place.Bridge.Mirrors.Any(m => m.Has(place.Port.Name, use))).Select(use => $"the port is not in mirror {use}")];
         return missing.Length > 0 ? CniErrors.AttachmentDiffers(attachment, missing, request.Correlation) : null;
     }
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Fabric.Agent.CniSpec;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What a configuration of ovs-cni's mirror plugins asks for. They stand behind a plugin of type <c>ovs</c> in the list.</summary>
 /// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>

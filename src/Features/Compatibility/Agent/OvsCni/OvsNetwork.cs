@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>What a configuration of type <c>ovs</c> asks for: a port on a bridge that is not Fabric's (docs/reference/compatibility.md).</summary>
 /// <param name="Bridge">Empty: the one that the uplink of <paramref name="DeviceId"/> is on.</param>

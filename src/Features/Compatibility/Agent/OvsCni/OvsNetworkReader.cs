@@ -4,7 +4,7 @@ using Fabric.Agent.CniSpec;
 using Fabric.Messages.Cni;
 using Fabric.Ovs.Ovsdb;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reads the keys of ovs-cni's configuration, and those of <c>CNI_ARGS</c> that it knows.</summary>
 internal static class OvsNetworkReader

@@ -6,7 +6,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Finds where a configuration of ovs-cni wants a pod's port: the bridge, and the virtual function for hardware offload.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -8,10 +8,9 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Answers the calls of ovs-cni's users: pods' ports on bridges that are not Fabric's.</summary>
 /// <remarks>Lives on the event loop.</remarks>

@@ -9,7 +9,7 @@ using Fabric.Messages;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Ports on other people's bridges, through OVSDB alone: one connection and one monitor for each database.</summary>
 /// <remarks>Lives on the event loop; the connections themselves run on pool threads.</remarks>

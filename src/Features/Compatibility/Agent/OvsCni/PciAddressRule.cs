@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Which texts name a PCI device, as the kernel writes them in sysfs.</summary>
 internal static partial class PciAddressRule

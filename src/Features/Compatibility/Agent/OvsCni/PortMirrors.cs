@@ -4,7 +4,7 @@ using Fabric.Messages;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Puts ports into mirrors and takes them out, as transactions. Nothing else in a mirror changes.</summary>
 /// <remarks>

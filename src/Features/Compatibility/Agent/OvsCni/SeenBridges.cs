@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Bridges, ports and mirrors as a database has them, with names instead of references.</summary>
 internal static class SeenBridges

@@ -4,7 +4,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Carries out <see cref="DriverCall.JoinBridge"/> and <see cref="DriverCall.LeaveBridge"/>.</summary>
 /// <remarks>Lives on the event loop. Every call may come twice, and may find its work half done after a crash.</remarks>

@@ -7,7 +7,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Keeps the pods' ports on bridges that are not Fabric's as their attachments need them.</summary>
 /// <remarks>

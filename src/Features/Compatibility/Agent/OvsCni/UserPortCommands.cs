@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Entities;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>An IPAM plugin that needs the interface first has given addresses.</summary>
 public sealed record RecordLease(int Attempt, LateLease Given) : Port.Command.Amend(Attempt)

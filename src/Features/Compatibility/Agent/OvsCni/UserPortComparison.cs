@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Compares wanted ports with the rows of a database, and collects what brings the rows to the wanted form.</summary>
 internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)

@@ -2,12 +2,13 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
-using Fabric.Datapath.Policies;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>Keeps policies in force on pods' interfaces on bridges that are not Fabric's, by rules in the pods' own namespaces.</summary>
 /// <remarks>Lives on the event loop.</remarks>

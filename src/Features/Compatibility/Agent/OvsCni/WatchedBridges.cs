@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-namespace Fabric.Node.Compatibility.OvsCni;
+namespace Fabric.Compatibility.Agent;
 
 /// <summary>A database with bridges that are not Fabric's, and who wants to hear when something of this node's changes there.</summary>
 /// <remarks>Lives on the event loop. Other ports come and go often, so only the rows of kept ports and their bridges count.</remarks>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>An EgressAddress (fabric.cni.dev/v1alpha1): pods that leave the cluster under a fixed address, wherever they run.</summary>
 public sealed record EgressAddressObject(ObjectMeta Metadata, EgressAddressSpec? Spec = null, EgressAddressStatus? Status = null) : IApiObject

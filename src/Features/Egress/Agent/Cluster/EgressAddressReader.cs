@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <param name="Generation">Changes with the spec.</param>
 /// <param name="Pods">The selected pods, as in <see cref="EgressEvent.EgressSet"/>; null if the selectors can't be read.</param>

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cluster.Kubernetes;
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Fabric.VirtualIps;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>The EgressAddress objects: claims their addresses, and tells all nodes by <see cref="Egresses"/> which pods each one selects.</summary>
 public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Action<string> report) : IAddressClaimSource

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(Egresses.State), TypeInfoPropertyName = "EgressesState")]

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using Fabric.Cluster.Kubernetes;
 using Fabric.Messages;
+using Fabric.VirtualIps.Agent;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>The status of an EgressAddress object as a merge patch. docs/reference/conditions.md lists the reasons.</summary>
 internal static class EgressStatus

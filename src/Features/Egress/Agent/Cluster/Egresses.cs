@@ -3,9 +3,11 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
+using Fabric.VirtualIps;
 
-namespace Fabric.Cluster.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Each object that gives pods a fixed address to the outside has a number of its own, which their packets carry between nodes.</summary>
 /// <remarks>Only the singletons' holder writes this stream. All nodes follow it, and find out themselves which of their pods an object is for.</remarks>
@@ -91,8 +93,8 @@ public sealed class Egresses : IEntity<Egresses.State>
 
     private static Decision Set(State state, Command.Set set, DateTimeOffset at)
     {
-        if (set.Taken.Contains(Vni.OfEgressAnswers))
-            return Refuse(Vni.OfEgressAnswers);
+        if (set.Taken.Contains(EgressLayout.AnswerKey))
+            return Refuse(EgressLayout.AnswerKey);
         if (state.Find(set.Uid) is { } known)
         {
             return set.Taken.Contains(known.Number.Key) ? Refuse(known.Number.Key)
@@ -108,7 +110,7 @@ public sealed class Egresses : IEntity<Egresses.State>
             $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} were deleted just now, and {EgressNumber.Max} are the most: delete some"));
 
         static Decision Refuse(Vni vni) => Decision.Reject(RejectionCode.VniInUse,
-            $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {Vni.OfEgressAnswers}");
+            $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {EgressLayout.AnswerKey}");
     }
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());

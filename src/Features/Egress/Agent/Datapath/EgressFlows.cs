@@ -5,7 +5,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>
 /// The flows by which pods leave the cluster under a fixed address, wherever they run: from their own node through the tunnel to the one that has the address,
@@ -25,21 +25,21 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(inside);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(FlowKind.Egress, causeSet);
+        var cookie = new Cookie(EgressFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         // A peer sends answers with any source, so nothing else may pass as one.
         Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.NoAnswer,
-            OfPeer(Match.Any).Reg(RegisterLayout.EgressNumber, 0).CtState(CtStates.Trk, CtStates.Rpl));
+            OfPeer(Match.Any).Reg(EgressLayout.Number, 0).CtState(CtStates.Trk, CtStates.Rpl));
         foreach (var block in network.ClusterCidrs)
             Add(PipelineTable.Forward, FlowPriority.Forward.EgressToCluster, OfPeer(Match.Any.OfNetwork(network)).To(block));
-        Add(PipelineTable.Forward, FlowPriority.Forward.EgressOfPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(PipelineTable.EgressAddress));
+        Add(PipelineTable.Forward, FlowPriority.Forward.EgressOfPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(EgressLayout.AddressTable));
         foreach (var block in inside.Distinct().Where(i => gateway.PodCidrs.Any(own => own.IsV6 == i.IsV6)))
         {
             Add(PipelineTable.Forward, FlowPriority.Forward.NotOutside, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
                 [.. ToGateway(network, gateway, AfterForward)]);
         }
-        Add(PipelineTable.EgressRedirect, FlowPriority.Default, Match.Any);
-        Add(PipelineTable.EgressAddress, FlowPriority.Default, Match.Any);
+        Add(EgressLayout.RedirectTable, FlowPriority.Default, Match.Any);
+        Add(EgressLayout.AddressTable, FlowPriority.Default, Match.Any);
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
         {
             flows.Add(EgressRedirects.Follow(network, cookie, v6));
@@ -49,7 +49,7 @@ public static class EgressFlows
             Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.OfEgress, 0));
         }
         Add(PipelineTable.Output, FlowPriority.Output.AnswerToEgress, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.OfEgress, 1),
-            FlowAction.SetField(OxmField.TunId, Vni.OfEgressAnswers.Value), FlowAction.Output(RegisterLayout.OutPort));
+            FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Output(RegisterLayout.OutPort));
         return flows.ToImmutable();
 
         void Commit(Match match) => Add(PipelineTable.Commit, FlowPriority.Commit.Egress, match,
@@ -67,18 +67,18 @@ public static class EgressFlows
         var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
         ActionList enter =
         [
-            FlowAction.Load(RegisterLayout.OfEgress, 1), FlowAction.Move(OxmField.TunId[0, 11], RegisterLayout.EgressNumber),
+            FlowAction.Load(EgressLayout.IsFromTunnel, 1), FlowAction.Move(OxmField.TunId[0, 11], EgressLayout.Number),
             .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack),
         ];
         foreach (var (vtep, own) in PeerFlows.Inbound(network, peer))
         {
             var from = PeerFlows.Outer(Match.Any.From(network.TunnelPort), vtep, own);
             yield return EgressRedirects.ForPeer(network, peer, from);
-            yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.EgressAnswer, from.TunId(Vni.OfEgressAnswers.Value), [.. enter]);
+            yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.EgressAnswer, from.TunId(EgressLayout.AnswerKey.Value), [.. enter]);
             foreach (var block in peer.PodCidrs)
             {
                 yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-                    from.TunId(Vni.OfEgressAnswers.Value, ~(ulong)EgressNumber.Max).From(block), [.. enter]);
+                    from.TunId(EgressLayout.AnswerKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. enter]);
             }
         }
     }
@@ -90,10 +90,10 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
         ActionList leave = number is { } known
-            ? [FlowAction.Load(RegisterLayout.EgressNumber, known.Value), FlowAction.Resubmit((byte)PipelineTable.EgressRedirect),
-                Goto(PipelineTable.EgressAddress)]
+            ? [FlowAction.Load(EgressLayout.Number, known.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
+                Goto(EgressLayout.AddressTable)]
             : ActionList.Drop;
-        return pod.Addresses.Select(address => Flow(new Cookie(FlowKind.Egress, causeSet), PipelineTable.Forward, FlowPriority.Forward.EgressOfPod,
+        return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, FlowPriority.Forward.EgressOfPod,
             Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
     }
 
@@ -103,7 +103,7 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         var gateway = network.Gateway!;
         return Exit(Of(number, v6), causeSet,
-            FlowAction.SetField(OxmField.EthSrc, VirtualMac.OfEgress(number).Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
+            FlowAction.SetField(OxmField.EthSrc, EgressLayout.MacOf(number).Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
             FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
     }
 
@@ -118,10 +118,10 @@ public static class EgressFlows
             : Exit(Of(number, v6), causeSet);
     }
 
-    private static Match Of(EgressNumber number, bool v6) => Family(v6).Reg(RegisterLayout.EgressNumber, number.Value);
+    private static Match Of(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
 
     private static Flow Exit(Match match, ulong causeSet, params ReadOnlySpan<FlowAction> actions) =>
-        Flow(new Cookie(FlowKind.Egress, causeSet), PipelineTable.EgressAddress, FlowPriority.EgressAddress.Exit, match, actions);
+        Flow(new Cookie(EgressFeature.FlowKind, causeSet), EgressLayout.AddressTable, EgressLayout.ExitPriority, match, actions);
 
-    private static Match OfPeer(Match match) => match.Reg(RegisterLayout.OfEgress, 1);
+    private static Match OfPeer(Match match) => match.Reg(EgressLayout.IsFromTunnel, 1);
 }

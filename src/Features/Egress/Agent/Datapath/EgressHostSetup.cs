@@ -4,14 +4,14 @@ using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Has the host translate pods' packets to the egress IPs that this node owns, and route them through the interfaces that hold these.</summary>
 public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, NodeName? Node) : IHostSetup
 {
     public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
 
-    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Ways.IsEmpty ? spec : spec with { EgressMac = VirtualMac.OfAllEgress.ToString(), Egress = Own() };
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Ways.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = Own() };
 
     public void Apply(HostNetwork host, IHostSetup? before)
     {

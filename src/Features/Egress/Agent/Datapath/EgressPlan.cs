@@ -6,7 +6,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Reconcile.FlowPlan;
 
-namespace Fabric.Datapath.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>The flows by which pods leave the cluster under a fixed address. Without an egress object in the cluster there are none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

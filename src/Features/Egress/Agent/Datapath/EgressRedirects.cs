@@ -1,11 +1,10 @@
 using System.Buffers.Binary;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
-using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Lets pods follow a moved egress IP while their node's agent is frozen or down, and so can't change the flows.</summary>
 /// <remarks>
@@ -33,10 +32,10 @@ public static class EgressRedirects
             return null;
         var frame = new byte[FrameBytes];
         BinaryPrimitives.WriteUInt64BigEndian(frame, (VirtualMac.Value.Bits & ~0xffffUL | (v6 ? 0x86ddUL : 0x0800UL)) << 16);
-        BinaryPrimitives.WriteUInt64BigEndian(frame.AsSpan(6), VirtualMac.OfEgress(number).Bits << 16 | EtherType);
+        BinaryPrimitives.WriteUInt64BigEndian(frame.AsSpan(6), EgressLayout.MacOf(number).Bits << 16 | EtherType);
         return new PacketOut(frame,
         [
-            FlowAction.SetField(OxmField.TunId, Vni.OfEgressAnswers.Value), .. PeerFlows.Ends(network, way),
+            FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), .. PeerFlows.Ends(network, way),
             FlowAction.Output(new Fabric.Ovs.OpenFlow.OfPort(network.TunnelPort.Value)),
         ]);
     }
@@ -45,26 +44,26 @@ public static class EgressRedirects
     /// <param name="from">The peer's packets in the tunnel.</param>
     internal static Flow ForPeer(NetworkParameters network, Peer peer, Match from)
     {
-        var learn = new LearnAction((byte)PipelineTable.EgressRedirect,
+        var learn = new LearnAction((byte)EgressLayout.RedirectTable,
         [
-            LearnedPart.Match(OxmField.EthType, OxmField.EthDst[0, 15]), LearnedPart.Match(RegisterLayout.EgressNumber, OxmField.EthSrc[0, 11]),
-            LearnedPart.Load(RegisterLayout.Redirected, 1),
+            LearnedPart.Match(OxmField.EthType, OxmField.EthDst[0, 15]), LearnedPart.Match(EgressLayout.Number, OxmField.EthSrc[0, 11]),
+            LearnedPart.Load(EgressLayout.Redirected, 1),
             .. PeerFlows.Ends(network, PeerFlows.Ways(network, peer)[0]).Cast<SetFieldAction>().Select(end => LearnedPart.Load(end.Field, end.Value)),
         ])
         {
-            Cookie = new Cookie(FlowKind.Egress, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
+            Cookie = new Cookie(EgressFeature.FlowKind, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
         };
         return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, FlowPriority.Classifier.EgressRedirect,
-            from.TunId(Vni.OfEgressAnswers.Value).EthType(EtherType), learn);
+            from.TunId(EgressLayout.AnswerKey.Value).EthType(EtherType), learn);
     }
 
     /// <summary>Sends a packet to the tunnel end that a learned flow has set.</summary>
     internal static Flow Follow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
-        cookie, PipelineTable.EgressAddress, FlowPriority.EgressAddress.Redirected, Family(v6).Reg(RegisterLayout.Redirected, 1),
+        cookie, EgressLayout.AddressTable, EgressLayout.RedirectedPriority, Family(v6).Reg(EgressLayout.Redirected, 1),
         [
             .. PeerFlows.Through(network,
-                [FlowAction.SetField(OxmField.TunId, Vni.OfEgressAnswers.Value), FlowAction.Move(RegisterLayout.EgressNumber, OxmField.TunId[0, 11])]),
+                [FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Move(EgressLayout.Number, OxmField.TunId[0, 11])]),
         ]);
 
-    internal static bool IsLearned(Flow flow) => flow is { Table: (byte)PipelineTable.EgressRedirect, HardTimeout: > 0 } && Cookie.TryRead(flow.Cookie, out _);
+    internal static bool IsLearned(Flow flow) => flow is { Table: (byte)EgressLayout.RedirectTable, HardTimeout: > 0 } && Cookie.TryRead(flow.Cookie, out _);
 }

@@ -3,7 +3,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 
-namespace Fabric.Datapath.Egress;
+namespace Fabric.Egress.Agent;
 
 /// <summary>Routes packets with an egress IP through the interface that holds this IP, where that is not the interface of the default route.</summary>
 /// <remarks>
@@ -48,7 +48,7 @@ public static class EgressRoutes
 
     private static List<MarkRule> RulesFor(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
     {
-        var links = host.ListAddresses().Where(FloatingAddress.Is).ToLookup(a => a.Address, a => a.LinkIndex);
+        var links = host.ListAddresses().Where(ManagedAddress.Is).ToLookup(a => a.Address, a => a.LinkIndex);
         return
         [
             .. from family in egress.GroupBy(e => e.Address.AddressFamily)

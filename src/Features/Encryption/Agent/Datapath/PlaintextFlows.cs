@@ -1,8 +1,8 @@
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
+using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
 namespace Fabric.Encryption.Agent;
@@ -35,8 +35,8 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
         // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
         var routed =
             from cluster in network.ClusterCidrs
-            from others in new IpBlock(cluster, gateway.PodCidrs.Where(cluster.Contains)).Peers
-            select unmarked.From(gateway.Port).From(others.Block);
+            from others in CidrSets.Subtract(cluster, gateway.PodCidrs.Where(cluster.Contains))
+            select unmarked.From(gateway.Port).From(others);
         return routed.Prepend(unmarked.From(network.TunnelPort))
             .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Plaintext, match));
     }

@@ -1,9 +1,8 @@
 using System.Threading.Channels;
-using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>A destination of flow records. Called by one thread at a time, off the event loop.</summary>
 internal interface IFlowSink : IDisposable

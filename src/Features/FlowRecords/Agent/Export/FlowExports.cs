@@ -2,9 +2,8 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Messages;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Runs a queue for each destination of <c>--flow-export</c>, so that a slow one holds up no other.</summary>
 internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPart, ITrafficListener, IFactSource, IMetricSource

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Text.Unicode;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Encodes flow records as IPFIX messages (RFC 7011), with one template for each address family.</summary>
 /// <param name="domain">The observation domain.</param>
@@ -65,7 +65,7 @@ internal sealed class IpfixEncoder(uint domain)
         Number(1, 8, r => r.Counts.ReplyBytes) with { Enterprise = Reverse },
         Number(89, 1, r => r.Flow.Verdict == TrafficVerdict.Denied ? DeniedByAcl : Forwarded), // forwardingStatus
         Number(61, 1, r => r.Flow.Source.Node == r.Node ? 1 : 0), // flowDirection: 0 ingress, 1 egress
-        Address(isV6 ? 281 : 225, isV6, r => r.Flow.EgressIp ?? r.Flow.TranslatedSource), // postNATSourceIPv6Address, postNATSourceIPv4Address
+        Address(isV6 ? 281 : 225, isV6, r => r.Flow.OutboundSource ?? r.Flow.TranslatedSource), // postNATSourceIPv6Address, postNATSourceIPv4Address
         Name(100, r => r.Flow.Source.Namespace), // sourcePodNamespace
         Name(101, r => r.Flow.Source.Pod), // sourcePodName
         Name(102, r => r.Flow.Target.Namespace), // destinationPodNamespace

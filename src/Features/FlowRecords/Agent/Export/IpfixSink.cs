@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Fabric.Messages;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Sends IPFIX over UDP. The observation domain is a hash of the node's name.</summary>
 internal sealed class IpfixSink(string host, int port, NodeName node) : IFlowSink

@@ -1,7 +1,6 @@
 using System.Text.Json;
-using Fabric.Messages;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Appends one line of JSON for each record. A full file is renamed to <c>PATH.1</c>, which replaces the one before.</summary>
 internal sealed class JsonLinesSink(string path, long maxBytes = 64 << 20) : IFlowSink

@@ -1,7 +1,7 @@
 using System.Net;
 using Google.Protobuf;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Sees the result of the exporter's request, which the SDK tells no caller, and interprets it as the OTLP/HTTP specification says.</summary>
 internal sealed class OtlpOutcome() : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })

@@ -1,10 +1,11 @@
 using Fabric.Messages;
+using Fabric.Policy;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Resources;
 
-namespace Fabric.Node.Traffic.Export;
+namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Sends each record as an OpenTelemetry log record, by OTLP over HTTP. <c>OTEL_EXPORTER_OTLP_HEADERS</c> adds credentials.</summary>
 internal sealed class OtlpSink : IFlowSink
@@ -65,7 +66,7 @@ internal sealed class OtlpSink : IFlowSink
             ("flow.start", Rfc3339TimeConverter.Text(record.First)), ("flow.end", Rfc3339TimeConverter.Text(record.Last)),
             ("flow.connections", counts.Connections), ("flow.packets", counts.Packets), ("flow.bytes", counts.Bytes),
             ("flow.reply_packets", counts.ReplyPackets), ("flow.reply_bytes", counts.ReplyBytes),
-            ("flow.network", flow.Network?.Value), ("flow.service", flow.Service?.ToString()), ("flow.egress_ip", flow.EgressIp?.ToString()),
+            ("flow.network", flow.Network?.Value), ("flow.service", flow.Service?.ToString()), (OutboundSourceName.Otlp, flow.OutboundSource?.ToString()),
             ("flow.verdict", Names.Of(flow.Verdict)), ("flow.policy", flow.Decisive?.Policy), ("flow.rule", flow.Decisive?.Rule),
         ];
         return [.. all.Where(a => a.Value is not null).Select(a => KeyValuePair.Create(a.Name, a.Value))];

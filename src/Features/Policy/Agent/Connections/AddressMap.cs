@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Tells from a node's state whether an address is a node's or a pod's, and on which node. Immutable.</summary>
-internal sealed class AddressMap
+public sealed class AddressMap
 {
     private readonly NodeState _state;
     private readonly Dictionary<IpAddress, NodeName> _nodes = [];

@@ -2,17 +2,16 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The copy of a packet that a policy has dropped, by its connection's original direction.</summary>
 /// <param name="Vni">Of the network in which it was dropped.</param>
 /// <param name="SourcePort">0 for a protocol without ports.</param>
 /// <param name="Frontend">The number of the Service frontend that translated it; 0 if none did.</param>
 /// <param name="Bytes">Without the Ethernet header.</param>
-internal readonly record struct DroppedPacket(
-    PolicyDirection Direction, uint Vni, ushort Zone, PolicyConnection Connection, ushort SourcePort, uint Frontend, int Bytes)
+public readonly record struct DroppedPacket(
+    PolicyDirection Direction, uint Vni, ushort Zone, ConnectionTuple Connection, ushort SourcePort, uint Frontend, int Bytes)
 {
     private const int EthernetHeaderBytes = 14;
 
@@ -32,12 +31,12 @@ internal readonly record struct DroppedPacket(
             : (IpAddress.V6(Value(OxmField.CtIpv6Src)), IpAddress.V6(Value(OxmField.CtIpv6Dst)));
         var protocol = (byte)Value(OxmField.CtNwProto);
         return new DroppedPacket(direction.Value, (uint)Value(RegisterLayout.Network.Field), (ushort)Value(RegisterLayout.Zone.Field),
-            new PolicyConnection(source, destination, protocol, Port(OxmField.CtTpDst)), Port(OxmField.CtTpSrc),
-            (uint)Value(RegisterLayout.ServiceGroup.Field) & ServiceFrontend.MostId, Math.Max(0, packet.Length - EthernetHeaderBytes));
+            new ConnectionTuple(source, destination, protocol, Port(OxmField.CtTpDst)), Port(OxmField.CtTpSrc),
+            (uint)Value(RegisterLayout.ServiceGroup.Field) & RegisterLayout.FrontendMask, Math.Max(0, packet.Length - EthernetHeaderBytes));
 
         UInt128 Value(OxmField field) => packet.Metadata.Find(field)?.Value ?? 0;
 
         // For ICMP, conntrack has type and code there.
-        ushort Port(OxmField field) => protocol is PolicyPort.Tcp or PolicyPort.Udp or PolicyPort.Sctp ? (ushort)Value(field) : (ushort)0;
+        ushort Port(OxmField field) => protocol is PortRange.Tcp or PortRange.Udp or PortRange.Sctp ? (ushort)Value(field) : (ushort)0;
     }
 }

@@ -1,12 +1,12 @@
-using Fabric.Policy;
+using Fabric.Kubernetes.Pods;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
 /// <summary>What flow records need of policies beyond the node's state. Lives on the event loop.</summary>
-internal interface IPolicyView
+public interface IPolicyView
 {
     /// <summary>This node's pods whose labels are known.</summary>
-    IEnumerable<PolicyPod> Pods { get; }
+    IEnumerable<PodInfo> Pods { get; }
 
     AuditedPolicies Audited();
 }

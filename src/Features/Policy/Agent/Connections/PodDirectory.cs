@@ -2,13 +2,12 @@ using System.Collections.Immutable;
 using Fabric.Agent.Kubernetes;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
 /// <summary>This node's pods by address, including those that were deleted in the last minutes. Lives on the event loop.</summary>
 /// <param name="known">Has the pods' labels; null without Kubernetes.</param>
-internal sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
+public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
 {
     /// <summary>Longer than the last event of a deleted pod's connections takes to be named, also by another node.</summary>
     private static readonly TimeSpan s_kept = TimeSpan.FromMinutes(5);

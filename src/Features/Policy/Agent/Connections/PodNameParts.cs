@@ -8,9 +8,9 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
-internal static class PodNamesFeature
+internal static class PodNameParts
 {
     /// <summary>The names of the pods behind addresses, on this node and on others.</summary>
     public static IServiceCollection AddPodNames(this IServiceCollection services) => services
@@ -58,6 +58,6 @@ internal sealed class PodNameServer(PodDirectory directory, NodeFold fold, Event
         var wanted = request.Query["address"].Select(text => IpAddress.TryParse(text, null, out var address) ? address
             : throw new AdminException(400, "address must be an IP address", "address", text)).ToHashSet();
         var answer = await loop.RunAsync(() => Task.FromResult(new PodNamesAnswer([.. directory.HistoryOf(wanted)])));
-        await request.WriteAsync(answer, TrafficJson.Default.PodNamesAnswer);
+        await request.WriteAsync(answer, PodNamesJson.Default.PodNamesAnswer);
     }
 }

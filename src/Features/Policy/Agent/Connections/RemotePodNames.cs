@@ -1,15 +1,15 @@
 using System.Text.Json;
 using Fabric.Messages;
 
-namespace Fabric.Node.Connections;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Sends a request to another node's agent, and returns the body of its answer.</summary>
 /// <exception cref="IOException">The agent can't be reached, or refuses.</exception>
-internal delegate Task<byte[]> AskNode(NodeName node, string path, CancellationToken cancellationToken);
+public delegate Task<byte[]> AskNode(NodeName node, string path, CancellationToken cancellationToken);
 
 /// <summary>The names of other nodes' pods, from their agents. Lives on the event loop.</summary>
 /// <param name="ask">Null without remoting.</param>
-internal sealed class RemotePodNames(AskNode? ask, TimeProvider time)
+public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
 {
     /// <summary>Limits the load on a large cluster. Other pods stay unnamed until the next call; their own nodes' records name them.</summary>
     private const int MaxNodes = 32, MaxAddresses = 200;
@@ -62,7 +62,7 @@ internal sealed class RemotePodNames(AskNode? ask, TimeProvider time)
         try
         {
             var body = await asking(node, $"{PodNamesAnswer.Path}?{string.Join('&', wanted.Select(w => $"address={w.Address}"))}", either.Token);
-            answer = JsonSerializer.Deserialize(body, TrafficJson.Default.PodNamesAnswer);
+            answer = JsonSerializer.Deserialize(body, PodNamesJson.Default.PodNamesAnswer);
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)
         {

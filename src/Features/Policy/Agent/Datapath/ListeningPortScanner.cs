@@ -6,7 +6,7 @@ using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Looks at which ports a pod has servers, when connections of it wait because the connection tracker has lost them.</summary>
 /// <remarks>

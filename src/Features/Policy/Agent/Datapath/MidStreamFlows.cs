@@ -5,7 +5,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// The flows for packets in the middle of a TCP connection that the tracker does not know: it was emptied, or restarted with ovs-vswitchd. Such a packet
@@ -16,12 +16,10 @@ namespace Fabric.Datapath.Policies;
 /// </remarks>
 internal static class MidStreamFlows
 {
-    internal const ushort Syn = 0x2, Ack = 0x10;
-
     /// <summary>Leads these packets here, while policies select any pod.</summary>
     internal static IEnumerable<PolicyPart> OfAll() => new[] { false, true }.Select(v6 => new PolicyPart(PolicyOwner.Node,
         Key(PipelineTable.ConntrackState, FlowPriority.ConntrackState.MidStream,
-            Family(v6).NwProto(PolicyPort.Tcp).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, Syn)),
+            Family(v6).NwProto(PortRange.Tcp).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn)),
         0, [Goto(PipelineTable.MidStream)]));
 
     /// <summary>The flows of an address of a pod.</summary>
@@ -32,7 +30,7 @@ internal static class MidStreamFlows
     {
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         var any = Match.Any.Reg(RegisterLayout.Zone, zone);
-        var (from, to) = (any.From(address).NwProto(PolicyPort.Tcp), any.To(address).NwProto(PolicyPort.Tcp));
+        var (from, to) = (any.From(address).NwProto(PortRange.Tcp), any.To(address).NwProto(PortRange.Tcp));
         // Who may connect to the pod counts for nothing if the pod's own packets can begin the connection.
         if (judged.Contains(PolicyDirection.Ingress))
         {

@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>What policies mean for one interface of a pod, as nft text for the pod's own namespace: pure and deterministic.</summary>
 /// <remarks>
@@ -26,7 +25,7 @@ public static class PodRuleset
         if (policies is null)
             return text.ToString();
         var rules = policies.Rules.Where(r => state.Rules.ContainsKey(r.Rule)).GroupBy(r => r.Rule)
-            .Select(g => new Applied(state.Rules[g.Key], [.. g.Select(r => r.Port).OfType<PolicyPort>().Distinct().Order()], state)).ToList();
+            .Select(g => new Applied(state.Rules[g.Key], [.. g.Select(r => r.Port).OfType<PortRange>().Distinct().Order()], state)).ToList();
         text.Append(CultureInfo.InvariantCulture, $"table inet {table} {Open}\n");
         foreach (var rule in rules)
             rule.WriteSets(text);
@@ -64,7 +63,7 @@ public static class PodRuleset
     }
 
     /// <param name="Named">The pod's own ports that an ingress rule names.</param>
-    private sealed record Applied(PolicyRule Rule, PolicyPort[] Named, PolicyState State)
+    private sealed record Applied(PolicyRule Rule, PortRange[] Named, PolicyState State)
     {
         private readonly PolicyPeer[]? _peers = Rule.Peers is { } sets
             ? [.. sets.SelectMany(set => State.Sets.GetValueOrDefault(set, [])).Distinct().Order()]
@@ -116,7 +115,7 @@ public static class PodRuleset
 
         private static string Number(ushort port) => port.ToString(CultureInfo.InvariantCulture);
 
-        private static IEnumerable<string> PortMatches(PolicyPort[] ports)
+        private static IEnumerable<string> PortMatches(PortRange[] ports)
         {
             foreach (var protocol in ports.GroupBy(p => p.Protocol).OrderBy(g => g.Key))
             {

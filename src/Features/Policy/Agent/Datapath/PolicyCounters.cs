@@ -1,10 +1,8 @@
 using Fabric.Entities;
-using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The flows of policies whose counters tell something: those that decide for a rule, and those that drop what no rule allows.</summary>
 /// <remarks>

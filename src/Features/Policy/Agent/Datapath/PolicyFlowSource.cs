@@ -5,7 +5,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The flows of network policies, and the meter for copies of the packets that they drop.</summary>
 /// <param name="copies">Without meters in the datapath, the agent gets none.</param>

@@ -2,10 +2,9 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Policy;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// The flows of policies, as parts: a flow is made of the parts of all rules that need the same match. Each function gives equal parts for equal
@@ -222,7 +221,7 @@ public static class PolicyOwner
 
     public static PersistenceId Of(PolicyRule rule) => new(Kind, rule.Id.ToString(System.Globalization.CultureInfo.InvariantCulture));
 
-    public static PersistenceId Of(PolicyPort ports) => new(Kind, PolicyPort.All(ports.Protocol).ToString());
+    public static PersistenceId Of(PortRange ports) => new(Kind, PortRange.All(ports.Protocol).ToString());
 
     /// <summary>The owner of up to 256 neighbouring addresses.</summary>
     public static PersistenceId Of(Cidr block) =>

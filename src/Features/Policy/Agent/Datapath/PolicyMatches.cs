@@ -2,7 +2,7 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Matches on how a packet's connection began. Replies and ICMP errors match them like the connection's first packet.</summary>
 internal static class PolicyMatches
@@ -21,10 +21,10 @@ internal static class PolicyMatches
     internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? Reached(block) : Began(block);
 
     /// <summary>Destination ports alone, of both families.</summary>
-    internal static IEnumerable<Match> Ports(PolicyPort ports) => Tracked.ToPorts(ports);
+    internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
 
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
-    internal static IEnumerable<Match> ToPorts(this Match match, PolicyPort? ports)
+    internal static IEnumerable<Match> ToPorts(this Match match, PortRange? ports)
     {
         if (ports is not { } some)
             return [match];

@@ -3,7 +3,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The flows of policies for a node's state. A change costs as much as the rules, pods and addresses that it touches.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
@@ -81,7 +81,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         foreach (var stream in state.Observed.Keys)
         {
             if (stream.Kind == PoliciesChanged.StreamKind)
-                return new Cookie(FlowKind.Policy, (ulong)CauseSet.Of(stream).Id).Value;
+                return new Cookie(PolicyFeature.FlowKind, (ulong)CauseSet.Of(stream).Id).Value;
         }
         return null;
     }

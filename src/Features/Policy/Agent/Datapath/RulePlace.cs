@@ -1,10 +1,9 @@
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
-using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Where the flows of a policy's rule stand, and what becomes of a packet that the rule decides.</summary>
 /// <param name="Priority">That of the flows for the rule's conditions.</param>

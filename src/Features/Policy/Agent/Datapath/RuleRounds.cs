@@ -1,7 +1,4 @@
-using Fabric.Entities;
-using Fabric.Messages;
-
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// Puts NetworkPolicies' rules that may allow the same packet into different rounds, in the order of their numbers: Open vSwitch leaves it open which one

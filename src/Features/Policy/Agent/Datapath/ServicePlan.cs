@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>What policies' flows say of Services. It judges anew only when something has changed that counts for their endpoints.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

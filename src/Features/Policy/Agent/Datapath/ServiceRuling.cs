@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>What policies say of some pods' connections to some Services with endpoints outside of the pods' addresses.</summary>
 /// <param name="Number">From 0, within a state.</param>

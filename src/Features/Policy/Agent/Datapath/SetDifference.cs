@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
-using Fabric.Messages;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Who came into a set that rules name, and who went.</summary>
 internal static class SetDifference

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Says which sets of addresses have one in common. A changed set costs as much as its new members.</summary>
 /// <remarks>Ports of members do not count, so two sets may be said to meet that do not.</remarks>

@@ -3,7 +3,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Flows that are made of the parts of several rules. Only flows whose parts have changed are made anew.</summary>
 internal sealed class SharedFlows(DropCopies copies)

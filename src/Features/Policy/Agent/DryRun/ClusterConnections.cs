@@ -7,18 +7,17 @@ using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Node.Traffic;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Asks all agents for the connections that they have recorded. Any thread.</summary>
 /// <param name="recorder">Null if flow records are off.</param>
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class ClusterConnections(
     NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterFacts> cluster, TimeProvider time,
-    TrafficRecorder? recorder = null, AgentRemoting? remoting = null)
+    IConnectionRecords? recorder = null, AgentRemoting? remoting = null)
 {
     /// <summary>Questions that are on their way at the same time.</summary>
     private const int Parallel = 16;
@@ -49,7 +48,7 @@ internal sealed class ClusterConnections(
         // Pods go on while their node's agent is stopped, and then it has to be named.
         var others = facts.Members.Where(m => !m.IsFormer && m.Node != node && m.State != MemberState.Removed).ToArray();
         var most = Math.Max(100, MostConnections / (others.Length + 1));
-        var question = string.Create(CultureInfo.InvariantCulture, $"{AdminPaths.Connections}?most={most}")
+        var question = string.Create(CultureInfo.InvariantCulture, $"{PolicyPaths.Connections}?most={most}")
             + (of.Length > MostSelectors ? "" : string.Concat(of.Select(scope => $"&of={Uri.EscapeDataString($"{scope}")}")));
         using var places = new SemaphoreSlim(Parallel);
         var asked = others.Select(AskAsync).ToArray();
@@ -107,7 +106,7 @@ internal sealed class ClusterConnections(
         body.Position = 0;
         return status switch
         {
-            200 => JsonSerializer.Deserialize(body, AdminJson.Default.ConnectionsAnswer) ?? throw new JsonException("the answer is empty"),
+            200 => JsonSerializer.Deserialize(body, PolicyAnswerJson.Default.ConnectionsAnswer) ?? throw new JsonException("the answer is empty"),
             // Its release has no such question.
             404 => throw new IOException($"its agent records no connections: it has version {other.Version}"),
             _ => throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error),

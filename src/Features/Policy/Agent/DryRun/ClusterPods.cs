@@ -1,12 +1,10 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using Fabric.Agent.Kubernetes;
-using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The cluster's pods now, and those of the last day that are gone: who had which address, and what policies mean for them.</summary>
 internal sealed class ClusterPods
@@ -16,7 +14,7 @@ internal sealed class ClusterPods
     private readonly FollowedPolicies _followed;
     private readonly Dictionary<(NetworkName? Network, IpAddress Address), Holder> _holders = [];
     private readonly Dictionary<string, NetworkName?> _attachments = new(StringComparer.Ordinal);
-    private readonly Dictionary<(string Namespace, string Name), PolicyPod> _now = [];
+    private readonly Dictionary<(string Namespace, string Name), PodInfo> _now = [];
     private readonly PeerIndex _peers = new();
     private readonly HashSet<string> _nodes = new(StringComparer.Ordinal);
 
@@ -28,7 +26,7 @@ internal sealed class ClusterPods
     }
 
     /// <param name="From">An address may have had another pod before.</param>
-    internal sealed record Holder(PolicyPod Pod, DateTimeOffset From, bool IsGone)
+    internal sealed record Holder(PodInfo Pod, DateTimeOffset From, bool IsGone)
     {
         public string Name => $"{Pod.Namespace}/{Pod.Name}";
     }
@@ -46,8 +44,8 @@ internal sealed class ClusterPods
             pods._attachments[$"{ObjectKey.Of(attachment)}"] = attachment.Network();
         await foreach (var pod in ListAsync(api, PodObject.Resource, false, cancellationToken))
         {
-            var seen = PolicyPodReader.Read(pod);
-            if (!PolicyPodReader.HasEnded(pod))
+            var seen = PodInfoReader.Read(pod);
+            if (!PodInfoReader.HasEnded(pod))
             {
                 pods._now[(seen.Namespace, seen.Name)] = seen;
                 if (!seen.IsHostNetwork && pod.Spec?.NodeName is { } node)
@@ -72,20 +70,20 @@ internal sealed class ClusterPods
         _holders.GetValueOrDefault((network, address)) is { } holder && holder.From <= last ? holder : null;
 
     /// <summary>Whether a Service has endpoints outside of the pods' addresses. Connections to others are judged by the pod that answers.</summary>
-    public bool LeadsOutside(PolicyConnection toService) => _peers.Members(PeerSelector.OutsideServices)
-        .Contains(new PolicyPeer(new Cidr(toService.Target, toService.Target.Width), new PolicyPort(toService.Protocol, toService.Port)));
+    public bool LeadsOutside(ConnectionTuple toService) => _peers.Members(PeerSelector.OutsideServices)
+        .Contains(new PolicyPeer(new Cidr(toService.Target, toService.Target.Width), new PortRange(toService.Protocol, toService.Port)));
 
     /// <summary>Whether the node has pods that policies may select.</summary>
     public bool AreOn(NodeName node) => _nodes.Contains(node.Value);
 
     /// <summary>The pods that there are now, and that one of the scopes selects.</summary>
-    public IEnumerable<PolicyPod> Selected(IReadOnlyCollection<PodScope> scopes) => _now.Values.Where(p => !p.IsHostNetwork && scopes.Any(s => IsIn(s, p)));
+    public IEnumerable<PodInfo> Selected(IReadOnlyCollection<PodScope> scopes) => _now.Values.Where(p => !p.IsHostNetwork && scopes.Any(s => IsIn(s, p)));
 
-    public bool IsIn(PodScope scope, PolicyPod pod) =>
+    public bool IsIn(PodScope scope, PodInfo pod) =>
         scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, _followed.Namespaces.GetValueOrDefault(pod.Namespace)), pod.Labels);
 
     /// <summary>What policies mean for some pods, wherever these are.</summary>
-    public PolicyState Compile(IEnumerable<PolicyDefinition> policies, IEnumerable<PolicyPod> pods, ImmutableArray<PeerNode> nodes)
+    public PolicyState Compile(IEnumerable<PolicyDefinition> policies, IEnumerable<PodInfo> pods, ImmutableArray<PeerNode> nodes)
     {
         var compiled = new NodePolicies();
         compiled.SetNodes(nodes);
@@ -113,14 +111,14 @@ internal sealed class ClusterPods
         var last = its[0];
         // The API learns of a new pod's address later than its node, and may have it as that of a pod whose end is not over.
         var isNew = _now.GetValueOrDefault((last.Namespace, last.Name)) is { Addresses.IsEmpty: true, IsHostNetwork: false };
-        var pod = new PolicyPod(last.Namespace, isNew ? last.Name : $"{last.Name} (gone)", last.Labels,
+        var pod = new PodInfo(last.Namespace, isNew ? last.Name : $"{last.Name} (gone)", last.Labels,
             [.. its.SelectMany(p => p.Addresses).Distinct().Where(a => IsFree(null, a))],
             [.. last.Ports.Select(p => new NamedPort(p.Name, p.Port))])
         {
             Networks = its.SelectMany(p => p.Attachments).GroupBy(a => a.Key, a => a.Value).ToImmutableSortedDictionary(a => a.Key,
                 a => a.SelectMany(all => all).Distinct().Where(address => IsFree(NetworkOf(a.Key), address)).ToImmutableArray(),
                 StringComparer.Ordinal),
-            Claim = new AddressClaim(isNew, !isNew, last.First),
+            Claim = new AddressPrecedence(isNew, !isNew, last.First),
         };
         if (pod.Addresses.IsEmpty && pod.Networks.Values.All(a => a.IsEmpty))
             return;

@@ -3,12 +3,11 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
 using Fabric.Kubernetes;
-using Fabric.Node.Connections;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
-internal static class PolicyTestsFeature
+internal static class DryRunParts
 {
     /// <summary>Tests policies against the flow records before they are applied.</summary>
     public static IServiceCollection AddPolicyTests(this IServiceCollection services) => services

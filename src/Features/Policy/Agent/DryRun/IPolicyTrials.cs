@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Says what policies would do if they were applied. Any thread.</summary>
 public interface IPolicyTrials

@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// Compiles the cluster's policies twice, with and without a change, and judges by both the connections that there have been. Changes nothing.
@@ -53,7 +52,7 @@ internal sealed class PolicyTrials(
         }
         var judged = Ends(seen, pods, scopes).ToArray();
         var selected = pods.Selected(scopes).ToArray();
-        var subjects = judged.SelectMany(c => new[] { c.Source?.Pod, c.Target?.Pod }).OfType<PolicyPod>().Concat(selected).Distinct().ToArray();
+        var subjects = judged.SelectMany(c => new[] { c.Source?.Pod, c.Target?.Pod }).OfType<PodInfo>().Concat(selected).Distinct().ToArray();
         var now = pods.Compile(known.Policies, subjects, seen.Nodes);
         var then = pods.Compile(known.Policies.Except(old).Concat(@new.Values), subjects, seen.Nodes);
         var (cut, allowed) = Compare(judged, now, then);
@@ -72,7 +71,7 @@ internal sealed class PolicyTrials(
     private static IEnumerable<Judged> Ends(SeenByAll seen, ClusterPods pods, ImmutableArray<PodScope> scopes)
     {
         var all = seen.Answers.SelectMany(a => a.Connections.Select(c => (By: a.Node, Seen: c)));
-        foreach (var both in all.GroupBy(c => (c.Seen.Network, new PolicyConnection(c.Seen.Source, c.Seen.Target, c.Seen.Protocol, c.Seen.Port))))
+        foreach (var both in all.GroupBy(c => (c.Seen.Network, new ConnectionTuple(c.Seen.Source, c.Seen.Target, c.Seen.Protocol, c.Seen.Port))))
         {
             var (network, connection) = both.Key;
             var isOfService = network is null && seen.ServiceCidrs.Any(c => c.Contains(connection.Target));
@@ -115,7 +114,7 @@ internal sealed class PolicyTrials(
         return (cut.ToImmutable(), allowed.ToImmutable());
     }
 
-    private static IEnumerable<OpenedPod> Opened(PolicyPod[] selected, PolicyState now, PolicyState then)
+    private static IEnumerable<OpenedPod> Opened(PodInfo[] selected, PolicyState now, PolicyState then)
     {
         var names = selected.Select(p => (p.Namespace, p.Name)).ToHashSet();
         foreach (var (key, before) in now.Pods.Where(p => names.Contains((p.Value.Namespace, p.Value.Name))))
@@ -137,13 +136,14 @@ internal sealed class PolicyTrials(
             [] => throw new PolicyTrialException(
                 $"there is no policy '{name}' to delete: write NAME, NAMESPACE/NAME or KIND/NAMESPACE/NAME; without a namespace it is {ns}", "delete", name),
             _ => throw new PolicyTrialException(
-                $"'{name}' may be {string.Join(" or ", called.Order())}: write {string.Join(" or ", called.Order().Select(p => $"{p}".Replace(' ', '/')))}", "delete", name),
+                $"'{name}' may be {string.Join(" or ", called.Order())}: write {string.Join(" or ", called.Order().Select(p => $"{p}".Replace(' ', '/')))}",
+                    "delete", name),
         };
     }
 
     /// <param name="Source">Null: no pod.</param>
     private sealed record Judged(
-        NetworkName? Network, PolicyConnection Connection, ClusterPods.Holder? Source, ClusterPods.Holder? Target, DateTimeOffset First, DateTimeOffset Last,
+        NetworkName? Network, ConnectionTuple Connection, ClusterPods.Holder? Source, ClusterPods.Holder? Target, DateTimeOffset First, DateTimeOffset Last,
         bool IsOpen)
     {
         /// <summary>The addresses of the source's node, where these count: if the target is a Service.</summary>

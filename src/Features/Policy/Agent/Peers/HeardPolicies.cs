@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
-using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// What this agent has heard of policies and of what they depend on, one change after the other. So each change of the journal is the work of one object, which

@@ -1,8 +1,7 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
-using Fabric.Policy;
+using Fabric.Kubernetes.Pods;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Who is behind the selectors of rules. Used on the event loop.</summary>
 internal interface IPeerSets
@@ -19,7 +18,7 @@ internal interface IPeerSets
     ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector);
 
     /// <summary>This node knows its own pods' addresses before the API does.</summary>
-    void SetOwn(PolicyPod pod);
+    void SetOwn(PodInfo pod);
 
     void RemoveOwn(string ns, string name);
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Messages;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Another agent that knows who is behind selectors. Used on the event loop.</summary>
 internal interface IPeerSource

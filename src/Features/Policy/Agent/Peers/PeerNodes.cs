@@ -2,9 +2,8 @@ using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The cluster's nodes as a node's journal has them.</summary>
 internal static class PeerNodes

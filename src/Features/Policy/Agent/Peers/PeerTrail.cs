@@ -2,9 +2,8 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using Fabric.Messages;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>The members of a set and how they have changed. Each change is worked out once, for any number of readers.</summary>
 /// <remarks>A reader keeps the step that it has told; steps that nobody keeps are garbage. Lives on the event loop.</remarks>

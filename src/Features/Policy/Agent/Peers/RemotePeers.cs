@@ -4,7 +4,7 @@ using System.Text.Json;
 using Fabric.Agent.Remoting;
 using Fabric.Messages;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Asks for peers through the cluster of agents.</summary>
 /// <param name="holder">The node with the singletons, as last heard.</param>
@@ -40,14 +40,14 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
             if (line.Length == 0)
                 begun();
             else
-                told(JsonSerializer.Deserialize(line, AdminJson.Default.PolicyPeersLine)!);
+                told(JsonSerializer.Deserialize(line, PolicyAnswerJson.Default.PolicyPeersLine)!);
         }
     }
 
     private static string Question(KeyValuePair<string, string?>[] sets, bool isForAll)
     {
         var values = sets.Select(s => $"set={Uri.EscapeDataString(s.Value is null ? s.Key : $"{s.Key}@{s.Value}")}");
-        return $"{AdminPaths.PolicyPeers}?{string.Join('&', isForAll ? values.Prepend("for=all") : values)}";
+        return $"{PolicyPaths.PolicyPeers}?{string.Join('&', isForAll ? values.Prepend("for=all") : values)}";
     }
 
     /// <summary>Gives each line as soon as it is whole.</summary>

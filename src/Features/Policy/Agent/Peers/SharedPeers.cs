@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>Lets the agent with the singletons watch all pods, and follows the sets that it works out.</summary>
 /// <remarks>
@@ -83,7 +83,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         : _told.TryGetValue(selector, out var told) ? watched.Correct(selector, told)
         : null;
 
-    public void SetOwn(PolicyPod pod)
+    public void SetOwn(PodInfo pod)
     {
         watched.SetOwn(pod);
         // Others may still say that an address is an earlier pod's.

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 internal sealed partial class WatchedPeers
 {

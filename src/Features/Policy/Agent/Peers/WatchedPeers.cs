@@ -1,12 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Fabric.Policy;
 
-namespace Fabric.Node.Policies;
+namespace Fabric.Policy.Agent;
 
 /// <summary>
 /// Works the members out from watches of the whole cluster's pods, nodes and Services, which go on as long as a followed selector needs them.
@@ -19,7 +18,7 @@ internal sealed partial class WatchedPeers(
     private readonly PeerIndex _index = new();
 
     /// <summary>The pods that the index has from this node, not from the watch. A pod's successor of the same name may be elsewhere.</summary>
-    private readonly Dictionary<(string, string), PolicyPod> _own = [];
+    private readonly Dictionary<(string, string), PodInfo> _own = [];
 
     private readonly ChangeSignal _follows = new();
     private ImmutableSortedSet<PeerSelector> _followed = [];
@@ -59,7 +58,7 @@ internal sealed partial class WatchedPeers(
         : told.Except(_own.Values.Where(pod => pod.Claim.IsAttached).SelectMany(pod => In(told, selector, pod))).Union(_index.Members(selector));
 
     /// <summary>The members that have an address of the pod.</summary>
-    public static IEnumerable<PolicyPeer> In(ImmutableSortedSet<PolicyPeer> members, PeerSelector selector, PolicyPod pod)
+    public static IEnumerable<PolicyPeer> In(ImmutableSortedSet<PolicyPeer> members, PeerSelector selector, PodInfo pod)
     {
         foreach (var address in selector.AddressesOf(pod))
         {
@@ -71,7 +70,7 @@ internal sealed partial class WatchedPeers(
         }
     }
 
-    public void SetOwn(PolicyPod pod)
+    public void SetOwn(PodInfo pod)
     {
         _own[(pod.Namespace, pod.Name)] = pod;
         _index.SetPod(pod);
@@ -178,7 +177,7 @@ internal sealed partial class WatchedPeers(
 
     private bool Take(PodObject pod)
     {
-        var seen = PolicyPodReader.Read(pod);
+        var seen = PodInfoReader.Read(pod);
         _own.Remove((seen.Namespace, seen.Name));
         _index.SetPod(seen);
         Tell("Pod", seen.Namespace, seen.Name);

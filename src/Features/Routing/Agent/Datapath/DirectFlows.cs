@@ -42,7 +42,7 @@ public static class DirectFlows
             [FlowAction.Load(RegisterLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
 
-    /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside to an egress IP have other sources, and stay in the tunnel.</summary>
+    /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside that a peer forwards have other sources, and stay in the tunnel.</summary>
     public static Flow To(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
         Send(network, Match.Any.From(ownCidr).To(peerCidr), causeSet);
 

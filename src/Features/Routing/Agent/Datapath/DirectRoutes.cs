@@ -17,7 +17,7 @@ public static class DirectRoutes
 
     private const uint NeighborTable = 0xFAB0_0001, OversizeTable = 0xFAB0_0002, BridgeTable = 0xFAB0_0003;
 
-    /// <summary>Before the rule of egress IPs.</summary>
+    /// <summary>Before the rules of Fabric's other features.</summary>
     private const uint FirstPriority = 6_414;
 
     /// <summary>RTPROT_KERNEL (linux/rtnetlink.h). systemd-networkd deletes all other rules that it has not made.</summary>

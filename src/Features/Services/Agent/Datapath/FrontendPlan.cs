@@ -6,7 +6,7 @@ using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>The flows of Services' frontends. Only those of frontends that have changed are made anew.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Which places outside of the Services' CIDRs the host leads to the bridge. Changed endpoints change none of it, with one exception.</summary>
 /// <remarks>
@@ -49,7 +49,7 @@ internal sealed class HostMappings
 
     private static IEnumerable<ServiceMapping> Of(ServiceFrontend frontend, HashSet<IpAddress> own)
     {
-        var portal = ServicePortal.Of(frontend);
+        var portal = frontend.Portal();
         var here = frontend.ExternalPolicy == TrafficPolicy.Local ? frontend.EndpointsBy(TrafficPolicy.Local).ToArray() : [];
         // The policy Local is for external clients. The node's own connections get all endpoints, which the bridge chooses from.
         var open = here.Length > 0 && here.All(e => own.Contains(e.Address))
@@ -57,7 +57,7 @@ internal sealed class HostMappings
             : new ServiceMapping(frontend.Protocol, null, frontend.NodePort, portal.Address, portal.Port);
         if (frontend.NodePort != 0)
             yield return open;
-        var restricted = ServicePortal.Of(frontend, isRestricted: true);
+        var restricted = frontend.Portal(isRestricted: true);
         foreach (var address in frontend.Addresses.Where(a => a.Kind != ServiceAddressKind.Cluster))
         {
             yield return address.Kind == ServiceAddressKind.LoadBalancer && frontend.SourceRanges is not null

@@ -3,13 +3,13 @@ using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
-/// The flows by which the node itself and clients outside reach Services, in addition to <see cref="ServiceFlows"/>; and by which pods reach node ports. What the
+/// The flows by which the node itself and clients outside reach Services, in addition to <see cref="ServiceFlows"/>; and by which pods reach node ports. What
+/// the
 /// host leads here comes by the gateway port, with the host identity as source if the node itself is the client.
 /// </summary>
 /// <remarks>
@@ -29,7 +29,7 @@ public static class HostServiceFlows
         ArgumentNullException.ThrowIfNull(nodePorts);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(FlowKind.Service, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         foreach (var address in nodePorts)
         {
@@ -52,7 +52,7 @@ public static class HostServiceFlows
             if (network.IsUserspace)
                 flows.Add(UserspaceFragmentFlows.NotToService(PipelineTable.NodePort, FlowPriority.NodePort.FirstFragment, cookie, v6));
             flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.IdentityOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
-            Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.RefusedToHost, host.Reg(RegisterLayout.Refused, 1), From(client));
+            Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.RefusedToHost, host.Reg(ServiceGroups.Refused, 1), From(client));
             AddEndpoints(v6, host, client);
             var answer = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(RegisterLayout.HostAnswer, 1);
             ActionList back =
@@ -68,7 +68,7 @@ public static class HostServiceFlows
             }
             Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Answer, answer, [.. back]);
             Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Unasked, family.Reg(RegisterLayout.HostAnswer, 1));
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Refused, family.Reg(RegisterLayout.Refused, 1), ToHost(VirtualMac.OfRefused));
+            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Refused, family.Reg(ServiceGroups.Refused, 1), ToHost(VirtualMac.OfRefused));
             Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.ToPeer, family.Reg(RegisterLayout.Masqueraded, 1),
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
             Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.ToHost, family, ToHost(network.VirtualMac));
@@ -123,7 +123,7 @@ public static class HostServiceFlows
         ArgumentNullException.ThrowIfNull(own);
         if (!FrontendGroups.IsExternal(frontend))
             yield break;
-        var cookie = new Cookie(FlowKind.Service, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var to = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol);
         if (frontend.NodePort != 0)
         {
@@ -131,12 +131,12 @@ public static class HostServiceFlows
                 Family(frontend.IsV6).NwProto(frontend.Protocol).TpDst(frontend.NodePort), [.. Enter(TrafficPolicy.Cluster)]);
         }
         var host = to.OfSource(PacketSource.Gateway);
-        var open = ServicePortal.Of(frontend);
+        var open = frontend.Portal();
         foreach (var flow in Open(host.To(open.Address).TpDst(open.Port), FlowPriority.Conntrack.Frontend))
             yield return flow;
         if (frontend.SourceRanges is not { } ranges || frontend.Addresses.All(a => a.Kind != ServiceAddressKind.LoadBalancer))
             yield break;
-        var restricted = ServicePortal.Of(frontend, isRestricted: true);
+        var restricted = frontend.Portal(isRestricted: true);
         var asked = host.To(restricted.Address).TpDst(restricted.Port);
         // The gateway's addresses lie in the pod CIDR, and a range that names the pods does not mean the nodes.
         if (own.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
-using Fabric.Entities;
-using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Keeps the timeouts of the flows that Open vSwitch learns for session affinity equal to their Services'.</summary>
 /// <remarks>

@@ -4,7 +4,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
 /// Makes the host forget UDP connections to Services that go another way than new ones do. A client that never stops sending would keep the old way for ever.
@@ -39,7 +39,7 @@ internal static class ServiceDatagrams
         }
     }
 
-    private static bool IsUdp(ServiceMapping mapping) => mapping.Protocol == PolicyPort.Udp;
+    private static bool IsUdp(ServiceMapping mapping) => mapping.Protocol == PortRange.Udp;
 
     private static bool IsPortal(IPAddress address) => IpAddress.From(address) is var ip && ServicePortal.Link(ip.IsV6).Contains(ip);
 }

@@ -4,9 +4,8 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>The flows of Services, and the groups that choose their endpoints.</summary>
 /// <param name="nodePorts">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>

@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
 /// The flows by which pods reach Services. A packet gets its endpoint's address before the network's connection tracking sees it, so policies, peers and
@@ -24,7 +22,7 @@ public static class ServiceFlows
         ArgumentNullException.ThrowIfNull(network);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(FlowKind.Service, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         Add(PipelineTable.ServiceConntrack, FlowPriority.Service.Invalid, Match.Any.CtState(CtStates.Inv | CtStates.Trk));
         Add(PipelineTable.ServiceConntrack, FlowPriority.Service.Former,
@@ -38,7 +36,7 @@ public static class ServiceFlows
         Add(PipelineTable.ServiceLoadBalance, FlowPriority.Default, Match.Any);
         // The endpoint that the client had is gone.
         Add(PipelineTable.EndpointDnat, FlowPriority.Default, Match.Any,
-            FlowAction.Load(RegisterLayout.KeptEndpoint, 0), FlowAction.Resubmit((byte)PipelineTable.ServiceLoadBalance));
+            FlowAction.Load(ServiceGroups.KeptEndpoint, 0), FlowAction.Resubmit((byte)PipelineTable.ServiceLoadBalance));
         foreach (var v6 in new[] { false, true })
             AddFamily(v6);
         Add(PipelineTable.EndpointConntrack, FlowPriority.Default, Match.Any);
@@ -49,7 +47,7 @@ public static class ServiceFlows
             var family = Family(v6);
             // A connection that is older than these flows: its network's zone has it as one to the Service's address, and the host translates it.
             Add(PipelineTable.ServiceConntrack, FlowPriority.Service.MidStream,
-                family.NwProto(PolicyPort.Tcp).Reg(RegisterLayout.Former, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, MidStreamFlows.Syn),
+                family.NwProto(PortRange.Tcp).Reg(RegisterLayout.Former, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
                 FlowAction.Load(RegisterLayout.Former, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.ServiceConntrack));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
             Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnAnswer,
@@ -61,7 +59,7 @@ public static class ServiceFlows
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
             Add(PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.Track, family,
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
-            Add(PipelineTable.Forward, FlowPriority.Forward.Refused, family.OfNetwork(network).Reg(RegisterLayout.Refused, 1),
+            Add(PipelineTable.Forward, FlowPriority.Forward.Refused, family.OfNetwork(network).Reg(ServiceGroups.Refused, 1),
                 FlowAction.SetField(OxmField.EthSrc, VirtualMac.OfRefused.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
                 FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
             AddCommit(family);
@@ -137,7 +135,7 @@ public static class ServiceFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(frontend);
         ArgumentNullException.ThrowIfNull(own);
-        var cookie = new Cookie(FlowKind.Service, causeSet);
+        var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var isForAll = scope == ServiceScope.All;
         var asked = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
@@ -167,7 +165,7 @@ public static class ServiceFlows
             var learn = Learn(frontend, cookie);
             flows.AddRange(ServiceGroups.Number([.. frontend.EndpointsBy(policy)]).Select(e => Flow(
                 cookie, PipelineTable.EndpointDnat, FlowPriority.Service.Choose,
-                Family(frontend.IsV6).Reg(RegisterLayout.ServiceGroup, group).Reg(RegisterLayout.KeptEndpoint, e.Number),
+                Family(frontend.IsV6).Reg(RegisterLayout.ServiceGroup, group).Reg(ServiceGroups.KeptEndpoint, e.Number),
                 learn, ServiceGroups.To(e.Endpoint))));
         }
         return flows.ToImmutable();
@@ -175,8 +173,8 @@ public static class ServiceFlows
 
     /// <summary>Refuses connections to the ports of a ClusterIP that no frontend has.</summary>
     internal static Flow ForOtherPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
-        new Cookie(FlowKind.Service, causeSet), PipelineTable.Conntrack, FlowPriority.Conntrack.UnknownPort,
-        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(RegisterLayout.Refused, 1), ServiceGroups.Track);
+        new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, FlowPriority.Conntrack.UnknownPort,
+        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(ServiceGroups.Refused, 1), ServiceGroups.Track);
 
     /// <summary>Begins the way of a packet that is to a Service.</summary>
     internal static ActionList Enter(ServiceFrontend frontend, TrafficPolicy policy) =>
@@ -187,7 +185,7 @@ public static class ServiceFlows
         LearnedPart.Match(OxmField.EthType, frontend.IsV6 ? 0x86ddu : 0x0800u),
         LearnedPart.Match(RegisterLayout.ServiceGroup),
         LearnedPart.Match(frontend.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
-        LearnedPart.Load(RegisterLayout.KeptEndpoint, RegisterLayout.KeptEndpoint))
+        LearnedPart.Load(ServiceGroups.KeptEndpoint, ServiceGroups.KeptEndpoint))
     {
         Priority = FlowPriority.Service.Learned, Cookie = cookie.Value, IdleTimeout = (ushort)Math.Min(frontend.AffinitySeconds, ushort.MaxValue),
     };

@@ -4,7 +4,7 @@ using Fabric.Entities;
 using Fabric.Linux.Nftables;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Has the host forward its own connections to Services, and those of outside clients, to the bridge.</summary>
 /// <param name="Refuses">Whether the bridge serves Services, and leaves connections to those without endpoints to the host to refuse.</param>
@@ -55,7 +55,7 @@ public sealed record ServiceHostSetup(
 
     private static NodePortMapping MappingOf(ServiceMapping mapping) => new()
     {
-        Protocol = mapping.Protocol switch { PolicyPort.Tcp => "tcp", PolicyPort.Udp => "udp", _ => "sctp" },
+        Protocol = mapping.Protocol switch { PortRange.Tcp => "tcp", PortRange.Udp => "udp", _ => "sctp" },
         Port = mapping.Port,
         Address = mapping.Address?.ToNet(),
         Target = mapping.Target.ToNet(),

@@ -1,11 +1,10 @@
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
 /// Finds the connection to a Service for packets that no frontend's address and port match: fragments, ICMP errors, and TCP after its Service was deleted.
@@ -31,7 +30,7 @@ internal static class ServiceLookupFlows
         foreach (var error in v6 ? s_errorsV6.Select(first.Icmp6().IcmpV6Type) : s_errors.Select(first.Icmp().IcmpType))
             yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, error, [.. lookUp]);
         yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.LookUp,
-            first.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(RegisterLayout.Former, 0), [FlowAction.Load(RegisterLayout.Refused, 0), .. lookUp]);
+            first.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(RegisterLayout.Former, 0), [FlowAction.Load(ServiceGroups.Refused, 0), .. lookUp]);
         var second = family.Reg(RegisterLayout.LookedUp, 1);
         yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Found, second.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
             ServiceFlows.Translate(PipelineTable.EndpointConntrack));
@@ -45,5 +44,5 @@ internal static class ServiceLookupFlows
 
     /// <summary>TCP packets other than a SYN that fit no connection of the zone which was asked last.</summary>
     public static Match UnknownMidStream(this Match match) =>
-        match.NwProto(PolicyPort.Tcp).CtState(CtStates.Trk, CtStates.Est).TcpFlags(0, MidStreamFlows.Syn);
+        match.NwProto(PortRange.Tcp).CtState(CtStates.Trk, CtStates.Est).TcpFlags(0, TcpFlag.Syn);
 }

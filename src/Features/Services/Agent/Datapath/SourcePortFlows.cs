@@ -1,12 +1,10 @@
 using Fabric.Datapath.Pipeline;
-using Fabric.Datapath.Policies;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
-using Fabric.Services;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>
 /// Separates two connections of a pod, or of the node, that have the same source port and reach the same endpoint, one through a Service and one directly.
@@ -51,7 +49,7 @@ internal static class SourcePortFlows
             known.Reg(RegisterLayout.Translated, 1).Reg(ConntrackLayout.ToService, 0),
             known.Reg(RegisterLayout.Translated, 0).Reg(ConntrackLayout.ToService, 1),
             // The userspace datapath calls the SYN invalid, and tells nothing of the connection that is in its way.
-            client.NwProto(PolicyPort.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(MidStreamFlows.Syn, MidStreamFlows.Syn | MidStreamFlows.Ack),
+            client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
         ];
         foreach (var clash in clashes)
             yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.PortClash, clash, Goto(PipelineTable.SourcePort));

@@ -4,7 +4,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
-namespace Fabric.Datapath.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Lets a fragmented datagram begin a connection to a Service on the userspace datapath, where only its first fragment has a port to match.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Fabric.Node.Services.Health;
+namespace Fabric.Services.Agent;
 
 /// <summary>What load balancers read of a node.</summary>
 /// <param name="LastUpdated">When Open vSwitch was in step for the last time.</param>

@@ -8,11 +8,10 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
-using Fabric.Messages;
+using Fabric.Kubernetes;
 using Microsoft.AspNetCore.Http;
 
-namespace Fabric.Node.Services.Health;
+namespace Fabric.Services.Agent;
 
 /// <summary>Tells load balancers whether to send this node connections to Services, at the ports where kube-proxy does and in its words.</summary>
 /// <remarks>
@@ -24,9 +23,6 @@ namespace Fabric.Node.Services.Health;
 internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold fold, Func<bool> isInStep, OwnNode own, TimeProvider time, AgentLog log)
     : IAgentPart
 {
-    /// <summary>The cluster autoscaler puts it on a node that it is about to delete.</summary>
-    public const string DeletionTaint = "ToBeDeletedByClusterAutoscaler";
-
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>So long may changes be on their way to Open vSwitch; kube-proxy's limit too.</summary>
@@ -49,7 +45,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
                 if (isInStep())
                     _inStepAt = time.GetUtcNow();
                 _isGoing = own.Current is { } node
-                    && (node.Metadata.DeletionTimestamp is not null || node.Spec?.Taints?.Any(taint => taint.Key == DeletionTaint) == true);
+                    && (node.Metadata.DeletionTimestamp is not null || node.Spec?.Taints?.Any(taint => taint.Key == NodeObject.DeletionTaint) == true);
                 await ListenAsync(cancellationToken);
                 await Task.Delay(LookEvery, time, cancellationToken);
             }

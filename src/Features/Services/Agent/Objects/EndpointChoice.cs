@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Chooses the endpoints by which a node serves a port, as kube-proxy does.</summary>
 /// <remarks>

@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Reads EndpointSlices of the API as one node sees them. Pure.</summary>
 /// <param name="node">By the name that EndpointSlices have for it: that of its Node object.</param>

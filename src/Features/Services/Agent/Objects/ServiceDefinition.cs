@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>A Service that nodes serve, read and checked. What could not be read is in <see cref="Problems"/>, and everything else holds.</summary>
 /// <param name="Created">Of two Services that claim the same external address and port, the older one has it.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>What is known of one Service, and the ids of its frontends.</summary>
 internal sealed class ServiceEntry(string ns, string name)

@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Reads Services of the API. Pure.</summary>
 public static class ServiceObjectReader
@@ -44,9 +44,9 @@ public static class ServiceObjectReader
 
     internal static byte ProtocolOf(ServicePort port) => port.Protocol switch
     {
-        null or "TCP" => PolicyPort.Tcp,
-        "UDP" => PolicyPort.Udp,
-        "SCTP" => PolicyPort.Sctp,
+        null or "TCP" => PortRange.Tcp,
+        "UDP" => PortRange.Udp,
+        "SCTP" => PortRange.Sctp,
         _ => 0,
     };
 

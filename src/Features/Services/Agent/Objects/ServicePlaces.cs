@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Where a Service listens.</summary>
 /// <param name="Address">With a node port, its family's address of all zeros.</param>

@@ -1,15 +1,13 @@
 using System.Collections.Immutable;
-using Fabric.Entities;
-using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>The cluster's Services as one node serves them. Used on one loop; no clock, no I/O.</summary>
 /// <remarks>
 /// Tell it all Services and all EndpointSlices before the first <see cref="Update"/>, which would remove those that it has not heard of. From then on its
 /// work grows with the Services that have changed.
 /// </remarks>
-public sealed class NodeServices
+public sealed class ServiceTable
 {
     private readonly Dictionary<(string Namespace, string Name), ServiceEntry> _services = [];
     private readonly Dictionary<(string Namespace, string Slice), string> _serviceOf = [];
@@ -24,7 +22,7 @@ public sealed class NodeServices
     private uint _lastId;
 
     /// <param name="state">What the node has served so far. Its frontends keep their ids.</param>
-    public NodeServices(ServiceState state)
+    public ServiceTable(ServiceState state)
     {
         _lastId = state.LastId;
         foreach (var frontend in state.Frontends)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Some endpoints of a Service as one node sees them: those that serve, each at each of the ports.</summary>
 /// <param name="Service">The Service's name; its namespace is the EndpointSlice's.</param>

@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Services.Agent;
 
 /// <summary>Addresses that no Service and no endpoint may have: a packet to them would reach something of the node's own, or many.</summary>
 internal static class SpecialAddress

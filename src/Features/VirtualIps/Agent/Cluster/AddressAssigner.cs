@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Decides which node announces each allocated address.</summary>
-internal sealed class AddressAssigner(SingletonTerm term)
+internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLabel)
 {
     /// <summary>
     /// How long an agent may be away before its node loses its addresses. A restart is shorter. Without an agent, the node falls silent by itself after
@@ -45,7 +46,7 @@ internal sealed class AddressAssigner(SingletonTerm term)
         var (held, objects) = (_addresses.State.Held, term.Nodes?.Look());
         if (seen is null || term.Nodes is not null && objects is null)
             return new(held.ToImmutableSortedDictionary(h => h.Key, h => _places.State.Places.GetValueOrDefault(h.Key)?.Among), members);
-        var candidates = new AddressCandidates(seen, _places.State, members, objects, term.Interfaces, term.Settings.IgnoresExcludeLabel);
+        var candidates = new AddressCandidates(seen, _places.State, members, objects, term.Interfaces, ignoresExcludeLabel);
         var found = held.ToDictionary(h => h.Key, h => candidates.For(h.Key, h.Value));
         return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Among), members)
         {
@@ -57,7 +58,7 @@ internal sealed class AddressAssigner(SingletonTerm term)
     {
         var (objects, leftOut) = (term.Nodes?.Look(), AddressCandidates.Excluded);
         // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there are no other addresses.
-        var doesLabelBar = !term.Settings.IgnoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
+        var doesLabelBar = !ignoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"
             : m.State == MemberState.Joining ? "it is joining"

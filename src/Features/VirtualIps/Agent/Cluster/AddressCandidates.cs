@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Finds the nodes that may announce each address, by its pool's selectors, the nodes' networks and labels, and its Services' endpoints.</summary>
 /// <remarks>An instance serves one round.</remarks>

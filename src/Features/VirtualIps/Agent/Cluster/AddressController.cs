@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Messages;
 using static Fabric.Cluster.SingletonTerm;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and answers the objects.</summary>
 /// <remarks>Nothing here waits for Kubernetes: the objects are those last seen, and a loop of its own writes the answers.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
-public sealed class AddressController(SingletonTerm term, IAddressObjects? source) : ISingletonController
+public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController
 {
     /// <summary>Nodes that join wait no longer than for these. The rest follows at once in the next round.</summary>
     private const int MaxAddressesInRound = 50;
@@ -17,7 +18,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressRest> _resting = new(term.Time);
-    private readonly AddressAssigner _assigner = new(term);
+    private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
         ? Quiet.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)

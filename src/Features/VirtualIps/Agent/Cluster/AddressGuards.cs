@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
 /// Who watches whom: each node is watched by the next two in the order of their names, so that a node has as much to do in a large cluster as in a small

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Orders and completes the requests of all claims, so that none takes an address that another one depends on.</summary>
 internal static class AddressRequests

@@ -3,7 +3,7 @@ using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
 /// The objects that offer addresses and those that ask for them, as the holder of the singletons follows and answers them while it holds their lease.
@@ -17,7 +17,7 @@ public interface IAddressObjects
     /// <remarks>They may be out of date: an object may have changed since, and may not have its last answer yet.</remarks>
     AddressObservation? Look();
 
-    /// <inheritdoc cref="Kubernetes.IAddressClaimSource.PrepareAsync"/>
+    /// <inheritdoc cref="IAddressClaimSource.PrepareAsync"/>
     Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken) =>
         Task.FromResult<TimeSpan?>(null);
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Messages;
 
-namespace Fabric.Cluster;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Whether a pool may give addresses.</summary>
 /// <param name="Fault">Why it may not; null if it may.</param>

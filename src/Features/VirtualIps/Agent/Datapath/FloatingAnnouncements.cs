@@ -1,9 +1,10 @@
 using System.Net;
+using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Tells the neighbours of new floating addresses: at once and again in the next seconds, because one frame may be lost or come too early.</summary>
 /// <remarks>
@@ -94,7 +95,7 @@ internal sealed class FloatingAnnouncements(RouteNetlink host, Lock holding, Tim
         try
         {
             var links = host.ListLinks().ToDictionary(l => l.Index);
-            foreach (var there in host.ListAddresses().Where(a => FloatingAddress.Is(a) && isWanted(a.Address)))
+            foreach (var there in host.ListAddresses().Where(a => ManagedAddress.Is(a) && isWanted(a.Address)))
             {
                 // A tunnel without link addresses needs no announcement.
                 if (links.GetValueOrDefault(there.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)

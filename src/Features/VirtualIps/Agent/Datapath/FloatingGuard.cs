@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
 using Fabric.Linux.Nftables;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
 /// Refuses whatever is for the machine itself at a floating address. Connections to Services and answers to pods never come there: they were translated
@@ -10,7 +11,7 @@ namespace Fabric.Datapath.Drivers;
 /// <remarks>
 /// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own
 /// destination: the first translation of a connection stands, and it reaches the machine itself. A connection to a Service's port must get as far as
-/// kube-proxy, so it carries <see cref="FloatingAddress.PacketMark"/> through the NAT chains, which portmap is configured to leave alone.
+/// kube-proxy, so it carries <see cref="ManagedAddress.PacketMark"/> through the NAT chains, which portmap is configured to leave alone.
 /// </remarks>
 internal sealed class FloatingGuard : IDisposable
 {
@@ -82,20 +83,20 @@ internal sealed class FloatingGuard : IDisposable
                 chain other_ports {
                     ip daddr @filtered4 ip daddr . meta l4proto . th dport != @open4 dnat ip to ip daddr
                     ip6 daddr @filtered6 ip6 daddr . meta l4proto . th dport != @open6 dnat ip6 to ip6 daddr
-                    ip daddr @held4 meta mark set meta mark | {{FloatingAddress.PacketMark}}
-                    ip6 daddr @held6 meta mark set meta mark | {{FloatingAddress.PacketMark}}
+                    ip daddr @held4 meta mark set meta mark | {{ManagedAddress.PacketMark}}
+                    ip6 daddr @held6 meta mark set meta mark | {{ManagedAddress.PacketMark}}
                 }
                 chain unmark {
-                    ct original ip daddr @held4 meta mark set meta mark & {{~FloatingAddress.PacketMark}}
-                    ct original ip6 daddr @held6 meta mark set meta mark & {{~FloatingAddress.PacketMark}}
+                    ct original ip daddr @held4 meta mark set meta mark & {{~ManagedAddress.PacketMark}}
+                    ct original ip6 daddr @held6 meta mark set meta mark & {{~ManagedAddress.PacketMark}}
                 }
                 chain after_prerouting {
                     type filter hook prerouting priority {{AfterAllNat}}; policy accept;
-                    meta mark & {{FloatingAddress.PacketMark}} != 0 jump unmark
+                    meta mark & {{ManagedAddress.PacketMark}} != 0 jump unmark
                 }
                 chain after_output {
                     type filter hook output priority {{AfterAllNat}}; policy accept;
-                    meta mark & {{FloatingAddress.PacketMark}} != 0 jump unmark
+                    meta mark & {{ManagedAddress.PacketMark}} != 0 jump unmark
                 }
                 chain prerouting {
                     type nat hook prerouting priority {{BeforeAllNat}}; policy accept;

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Finds the device at whose link a floating address is asked for.</summary>
 /// <param name="links">The machine's devices.</param>

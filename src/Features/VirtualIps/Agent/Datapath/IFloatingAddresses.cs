@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
 /// The addresses that the cluster has placed at this machine for now. The machine answers ARP and neighbour solicitations for them, and nothing of its own

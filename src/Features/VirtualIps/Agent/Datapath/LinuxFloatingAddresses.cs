@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Drivers;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Floating addresses as addresses of the kernel that end by themselves, with a table of nftables before the machine's own servers.</summary>
 /// <remarks>Any thread; the work runs on pool threads.</remarks>
@@ -68,7 +69,7 @@ public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
 
     private void Hold(ImmutableArray<VirtualIp> addresses, Func<TimeSpan> timeLeft)
     {
-        var there = _host.ListAddresses().ToLookup(FloatingAddress.Is);
+        var there = _host.ListAddresses().ToLookup(ManagedAddress.Is);
         var places = new FloatingPlaces(_host.ListLinks(), there[false], _underlay);
         var faults = new List<(IpAddress Address, string Fault, bool IsTransient)>();
         var wanted = new Dictionary<IpAddress, Link>();
@@ -111,7 +112,7 @@ public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
             return ("its lifetime expired before it could be added", true);
         try
         {
-            _host.ReplaceAddress(FloatingAddress.On(link, address.ToNet(), timeLeft));
+            _host.ReplaceAddress(ManagedAddress.On(link, address.ToNet(), timeLeft));
             return null;
         }
         catch (NetlinkException e) when (address.IsV6 && e.Errno == AccessDenied)
@@ -124,7 +125,7 @@ public sealed class LinuxFloatingAddresses : IFloatingAddresses, IDisposable
         }
     }
 
-    private IEnumerable<InterfaceAddress> Held() => _host.ListAddresses().Where(FloatingAddress.Is);
+    private IEnumerable<InterfaceAddress> Held() => _host.ListAddresses().Where(ManagedAddress.Is);
 
     private static string TextOf(List<(IpAddress Address, string Fault, bool)> faults) => string.Join("; ", faults.GroupBy(f => f.Fault).Select(same =>
         $"{string.Join(", ", same.Take(MostNames).Select(f => f.Address))}{(same.Count() > MostNames ? $" and {same.Count() - MostNames} more" : "")} "

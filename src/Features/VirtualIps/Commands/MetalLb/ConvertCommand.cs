@@ -4,16 +4,17 @@ using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
+using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary><c>fabric convert metallb</c></summary>
 internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
 {
     public const string Name = "convert";
 
-    private const string MetalLbKinds = "ipaddresspools.metallb.io,l2advertisements.metallb.io,bgpadvertisements.metallb.io,bgppeers.metallb.io,"
-        + "bfdprofiles.metallb.io,communities.metallb.io,namespaces";
+    private static string MetalLbKinds => string.Join(',',
+        ["ipaddresspools.metallb.io", "l2advertisements.metallb.io", .. InstalledFeatures.Of<IMetalLbConverter>().SelectMany(f => f.Resources), "namespaces"]);
 
     private readonly Option<string[]> _files = new("--filename", "-f")
     {
@@ -23,7 +24,8 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
     public Command Make(Action<Command, string[]> examples)
     {
         var metalLb = new Command("metallb",
-            "Prints Fabric's objects for MetalLB's pools, BGP peers and advertisements, and changes nothing. Exit code 1: one can't be converted, and is left out.") { _files };
+            $"Prints Fabric's objects for MetalLB's pools{string.Concat(InstalledFeatures.Of<IMetalLbConverter>().Select(f => f.Description))}, "
+            + "and changes nothing. Exit code 1: one can't be converted, and is left out.") { _files };
         metalLb.SetAction(RunAsync);
         var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
         string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];

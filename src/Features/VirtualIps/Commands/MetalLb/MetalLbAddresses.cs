@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary>Writes a MetalLB pool's addresses as ranges. MetalLB assigns a CIDR's first and last address too, and Fabric would not.</summary>
 internal static class MetalLbAddresses

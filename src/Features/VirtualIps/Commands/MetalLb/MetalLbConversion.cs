@@ -3,15 +3,16 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.CommandLine;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary>
 /// Turns MetalLB's objects into Fabric's. A pool is left out rather than made available to more Services or nodes.
 /// </summary>
-internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
+public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 {
-    private readonly ILookup<string?, MetalLbObject> _objects = input.Select(Read).OfType<MetalLbObject>().ToLookup(o => o.Kind);
+    public ILookup<string?, MetalLbObject> Objects { get; } = input.Select(Read).OfType<MetalLbObject>().ToLookup(o => o.Kind);
 
     public List<string> Warnings { get; } = [.. input.SelectMany(MetalLbFields.Unread)];
 
@@ -21,32 +22,21 @@ internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
     /// <exception cref="CommandException">The input has no pool.</exception>
     public List<JsonObject> Run()
     {
-        if (!_objects.Contains("IPAddressPool"))
+        if (!Objects.Contains("IPAddressPool"))
         {
             throw new CommandException(ExitCode.Usage,
                 "there is no IPAddressPool. MetalLB before 0.13 has a ConfigMap instead: convert that with MetalLB's configmaptocrs first");
         }
         var pools = Convert("IPAddressPool", "pool", AddressPoolObject.Resource.Kind, pool =>
             JsonSerializer.SerializeToNode(new AddressPoolObject(new ObjectMeta(), SpecOf(pool)), AddressPoolObject.Resource.Json)!["spec"]!.DeepClone());
-        var converted = _objects["IPAddressPool"].Where(pool => pools.Exists(made => $"{made["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
-        var bgp = new MetalLbBgp(_objects, Warnings);
-        var families = converted.Where(pool => Advertisements("BGPAdvertisement", pool).Count > 0).SelectMany(pool => pool.Spec?.Addresses ?? [])
-            .Select(MetalLbBgp.FamilyOf).ToHashSet();
-        var peers = Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.Peer(peer, families));
-        bgp.CheckTogether(peers, families);
-        peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
-        return
-        [
-            .. pools, .. peers,
-            .. Convert("BGPAdvertisement", "advertisement", "BGPAdvertisement", advertisement => bgp.Advertisement(advertisement.Spec ?? new MetalLbSpec(),
-                [.. converted.Where(pool => Selects(advertisement.Spec ?? new MetalLbSpec(), pool)).Select(pool => pool.Metadata!.Name!)])),
-        ];
+        var converted = Objects["IPAddressPool"].Where(pool => pools.Exists(made => $"{made["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
+        return [.. pools, .. InstalledFeatures.Of<IMetalLbConverter>().SelectMany(feature => feature.Convert(this, converted))];
     }
 
-    private List<JsonObject> Convert(string from, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
+    public List<JsonObject> Convert(string from, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
     {
         var made = new List<JsonObject>();
-        foreach (var o in _objects[from])
+        foreach (var o in Objects[from])
         {
             try
             {
@@ -68,7 +58,7 @@ internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
     {
         var (name, spec) = (pool.Metadata!.Name!, pool.Spec ?? new MetalLbSpec());
         var layer2 = Advertisements("L2Advertisement", pool);
-        if (layer2.Count == 0 && Advertisements("BGPAdvertisement", pool).Count == 0)
+        if (layer2.Count == 0 && InstalledFeatures.Of<IMetalLbConverter>().All(feature => Advertisements(feature.AdvertisementKind, pool).Count == 0))
             Warnings.Add($"pool {name} has no L2Advertisement here, but Fabric announces every pool");
         if (layer2.Exists(a => a.ServiceSelectors is [_, ..]))
             throw new FormatException("its L2Advertisement selects Services, and Fabric announces all Services of a pool");
@@ -83,11 +73,11 @@ internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
     }
 
-    private List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
-        [.. _objects[kind].Select(a => a.Spec ?? new MetalLbSpec()).Where(a => Selects(a, pool))];
+    public List<MetalLbSpec> Advertisements(string kind, MetalLbObject pool) =>
+        [.. Objects[kind].Select(a => a.Spec ?? new MetalLbSpec()).Where(a => Selects(a, pool))];
 
     /// <summary>An advertisement that names no pool applies to all.</summary>
-    private static bool Selects(MetalLbSpec a, MetalLbObject pool) => a is { IpAddressPools: null or [], IpAddressPoolSelectors: null or [] }
+    public static bool Selects(MetalLbSpec a, MetalLbObject pool) => a is { IpAddressPools: null or [], IpAddressPoolSelectors: null or [] }
         || (a.IpAddressPools ?? []).Contains(pool.Metadata!.Name!) || (a.IpAddressPoolSelectors ?? []).Any(s => s?.Matches(pool.Metadata!.Labels) == true);
 
     private ImmutableArray<string>? NamespacesOf(string pool, ServiceAllocation? allocation)
@@ -95,9 +85,9 @@ internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         if (allocation?.NamespaceSelectors is not [_, ..] selectors)
             return allocation?.Namespaces is [_, ..] named ? named : null;
         var selected =
-            _objects["Namespace"].Where(ns => selectors.Any(s => s?.Matches(ns.Metadata?.Labels) == true)).Select(ns => ns.Metadata?.Name).OfType<string>();
+            Objects["Namespace"].Where(ns => selectors.Any(s => s?.Matches(ns.Metadata?.Labels) == true)).Select(ns => ns.Metadata?.Name).OfType<string>();
         ImmutableArray<string> names = [.. selected.Union(allocation.Namespaces ?? []).Order(StringComparer.Ordinal)];
-        if (!_objects.Contains("Namespace") || names.IsEmpty)
+        if (!Objects.Contains("Namespace") || names.IsEmpty)
             throw new FormatException("its namespaceSelectors select no Namespace in the input. Leave out -f to read the cluster's");
         Warnings.Add($"pool {pool}: its namespaceSelectors become a list of today's namespaces; add new ones to it by hand");
         return names;
@@ -106,7 +96,7 @@ internal sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
     /// <summary>MetalLB prefers pools with a serviceAllocation, and of those the lowest number. Fabric prefers the highest.</summary>
     private int? PriorityOf(ServiceAllocation? allocation) => allocation is null ? null
         : allocation.Priority <= 0 ? 1
-        : 1 + _objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
+        : 1 + Objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
 
     /// <summary>MetalLB's lists match if any selector does. One selector can say that only for values of the same label.</summary>
     public static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)

@@ -1,11 +1,12 @@
 using System.Text.Json;
+using Fabric.Messages;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary>The fields of MetalLB's objects that the conversion reads. Any other is named, also one of a later version of MetalLB.</summary>
 internal static class MetalLbFields
 {
-    private static readonly Dictionary<string, string[]> s_read = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string[]> s_read = new(InstalledFeatures.Of<IMetalLbConverter>().SelectMany(f => f.Fields))
     {
         ["IPAddressPool"] =
         [
@@ -13,18 +14,6 @@ internal static class MetalLbFields
             "serviceAllocation.serviceSelectors",
         ],
         ["L2Advertisement"] = ["ipAddressPools", "ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors", "interfaces"],
-        ["BGPAdvertisement"] =
-        [
-            "ipAddressPools", "ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors", "peers", "communities", "localPref", "aggregationLength",
-            "aggregationLengthV6",
-        ],
-        ["BGPPeer"] =
-        [
-            "myASN", "localASN", "peerASN", "dynamicASN", "peerAddress", "interface", "peerPort", "holdTime", "keepaliveTime", "sourceAddress", "routerID",
-            "nodeSelectors", "password", "passwordSecret", "bfdProfile", "ebgpMultiHop", "enableGracefulRestart", "vrf", "disableMP", "dualStackAddressFamily",
-        ],
-        ["BFDProfile"] = ["receiveInterval", "transmitInterval", "detectMultiplier"],
-        ["Community"] = ["communities"],
     };
 
     public static bool IsRead(string kind) => s_read.ContainsKey(kind);

@@ -3,15 +3,15 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cli;
+namespace Fabric.VirtualIps;
 
 /// <summary>An object of metallb.io/v1beta1, or a Namespace.</summary>
-internal sealed record MetalLbObject(string? Kind, MetalLbMetadata? Metadata, MetalLbSpec? Spec);
+public sealed record MetalLbObject(string? Kind, MetalLbMetadata? Metadata, MetalLbSpec? Spec);
 
-internal sealed record MetalLbMetadata(string? Name, ImmutableSortedDictionary<string, string>? Labels);
+public sealed record MetalLbMetadata(string? Name, ImmutableSortedDictionary<string, string>? Labels);
 
 /// <summary>The fields of all of MetalLB's kinds.</summary>
-internal sealed record MetalLbSpec(
+public sealed record MetalLbSpec(
     ImmutableArray<string>? Addresses = null, bool? AutoAssign = null, bool AvoidBuggyIPs = false, ServiceAllocation? ServiceAllocation = null,
     ImmutableArray<string>? IpAddressPools = null, ImmutableArray<ObjectSelector>? IpAddressPoolSelectors = null,
     ImmutableArray<ObjectSelector>? NodeSelectors = null, ImmutableArray<ObjectSelector>? ServiceSelectors = null, ImmutableArray<string>? Interfaces = null,
@@ -23,10 +23,10 @@ internal sealed record MetalLbSpec(
     long? LocalASN = null, string? KeepaliveTime = null, bool? DisableMP = null);
 
 /// <param name="Priority">The lowest is used first, and 0 last.</param>
-internal sealed record ServiceAllocation(int Priority = 0, ImmutableArray<string>? Namespaces = null, ImmutableArray<ObjectSelector>? NamespaceSelectors = null,
+public sealed record ServiceAllocation(int Priority = 0, ImmutableArray<string>? Namespaces = null, ImmutableArray<ObjectSelector>? NamespaceSelectors = null,
     ImmutableArray<ObjectSelector>? ServiceSelectors = null);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = false,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(MetalLbObject))]
-internal sealed partial class MetalLbJson : JsonSerializerContext;
+public sealed partial class MetalLbJson : JsonSerializerContext;

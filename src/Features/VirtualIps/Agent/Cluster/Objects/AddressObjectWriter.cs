@@ -3,7 +3,7 @@ using Fabric.Kubernetes;
 using Fabric.Messages;
 using static Fabric.Cluster.SingletonTerm;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Writes to AddressPools and the objects with claims until they match their answers, and leaves matching ones alone.</summary>
 /// <remarks>

@@ -3,11 +3,11 @@ using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Reads AddressPool objects. If a field can't be read, the fault names its path.</summary>
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>
-internal static class AddressPoolReader
+public static class AddressPoolReader
 {
     /// <summary>Addresses that no client can send to from another network.</summary>
     private static readonly ImmutableArray<(Cidr Cidr, string What)> s_special =
@@ -43,7 +43,7 @@ internal static class AddressPoolReader
 
     public static bool NamesServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
 
-    /// <summary>Whether a pool is for a Service. One that names EgressAddresses and no Services is not.</summary>
+    /// <summary>Whether a pool is for a Service. One that selects only other objects is not.</summary>
     public static bool IsFor(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || NamesServices(pool))
         && (pool.Spec?.Namespaces is not { IsEmpty: false } namespaces || namespaces.Contains(service.Namespace!))
         && (pool.Spec?.ServiceSelector is not { IsEmpty: false } selector || selector.Matches(service.Labels));

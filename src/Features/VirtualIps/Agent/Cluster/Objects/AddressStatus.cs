@@ -4,10 +4,10 @@ using System.Text.Json.Nodes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The statuses of AddressPools and Services as merge patches, each for the version that was read.</summary>
-internal static class AddressStatus
+public static class AddressStatus
 {
     private const string Ready = "Ready";
 

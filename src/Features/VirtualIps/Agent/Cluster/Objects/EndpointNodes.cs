@@ -3,7 +3,7 @@ using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Which nodes have endpoints of which Service. A cluster has many EndpointSlices, so it follows them only once somebody asks.</summary>
 /// <remarks>Used on one loop.</remarks>
@@ -19,7 +19,8 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Actio
     {
         public static Slice? Of(EndpointSliceObject slice)
         {
-            if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { Length: > 0 } service || slice.AddressType is not ("IPv4" or "IPv6"))
+            if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { Length: > 0 } service
+                || slice.AddressType is not ("IPv4" or "IPv6"))
                 return null;
             ImmutableArray<SliceEndpoint> endpoints = slice.Endpoints ?? [];
             return new Slice(new ObjectKey(slice.Metadata.Namespace!, service), slice.AddressType == "IPv6",

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>A kind of Kubernetes object that claims addresses of pools. An instance serves one term of the singletons' holder.</summary>
 public interface IAddressClaimSource

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The cluster's AddressPools, and the objects that claim their addresses. An instance serves one term of the singletons' holder.</summary>
 /// <remarks>Used on one loop.</remarks>

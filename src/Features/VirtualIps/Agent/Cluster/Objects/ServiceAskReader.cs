@@ -3,7 +3,7 @@ using System.Globalization;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Reads which addresses a Service asks for.</summary>
 internal static class ServiceAskReader

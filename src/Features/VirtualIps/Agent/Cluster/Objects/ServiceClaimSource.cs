@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Kubernetes;
 
-namespace Fabric.Cluster.Kubernetes;
+namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The Services that request LoadBalancer IPs.</summary>
 internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, Action<string> report) : IAddressClaimSource

@@ -1,0 +1,28 @@
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Features;
+
+/// <summary>A feature's part in the agent's start, before its options are final.</summary>
+public interface IStartStep : IContribution
+{
+    /// <summary>Where the Kubernetes API is reached, given what the features know of it. Uninstalling asks too.</summary>
+    static KubernetesPlace Locate(KubernetesPlace place, RawOptions raw, TimeProvider time) =>
+        InstalledFeatures.Of<IStartStep>().Aggregate(place, (known, step) => step.Adjust(known, raw, time));
+
+    KubernetesPlace Adjust(KubernetesPlace place, RawOptions raw, TimeProvider time) => place;
+
+    /// <summary>Whether <see cref="CompleteAsync"/> needs the Kubernetes API.</summary>
+    bool UsesApi(RawOptions raw) => false;
+
+    /// <summary>Sets options from what the cluster says.</summary>
+    /// <returns>What to do once the options have proved valid. It may refuse the start with an <see cref="AgentException"/>.</returns>
+    /// <exception cref="AgentException">The agent must not start.</exception>
+    Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) => Task.FromResult<Action<NodeOptions>?>(null);
+}
+
+/// <param name="Api">Null if the agent has none, or no step uses it.</param>
+/// <param name="Errors">Gets a sentence for each mistake.</param>
+public sealed record StartContext(RawOptions Raw, IKubernetesApi? Api, ICollection<string> Errors, Action<string> Report);

@@ -1,0 +1,20 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Output;
+
+/// <summary>A feature's column in the web UI's table of nodes.</summary>
+public interface INodeColumn : IContribution
+{
+    string Header { get; }
+
+    IEnumerable<(string Text, bool IsHealthy)> LinesOf(NodeState state);
+}
+
+/// <summary>A feature's column in the web UI's table of virtual IPs. It lists the nodes that do something with an address.</summary>
+public interface IAddressColumn : IContribution
+{
+    string Header { get; }
+
+    bool Lists(NodeState state, IpAddress address);
+}

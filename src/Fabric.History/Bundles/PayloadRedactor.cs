@@ -1,0 +1,108 @@
+using System.Buffers;
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Copies stored JSON, and has each text replaced according to the type that the JSON was written from.</summary>
+/// <remarks>It works on the JSON and not on objects, so the stored form stays as it is. What no type explains counts as any text.</remarks>
+internal sealed class PayloadRedactor(Redaction redaction)
+{
+    private readonly Dictionary<JsonTypeInfo, Dictionary<string, Field>> _fields = [];
+
+    /// <param name="type">Null if it is not known.</param>
+    public ReadOnlyMemory<byte> Redact(ReadOnlyMemory<byte> payload, JsonTypeInfo? type)
+    {
+        using var document = JsonDocument.Parse(payload);
+        var output = new ArrayBufferWriter<byte>(payload.Length + 64);
+        using (var writer = new Utf8JsonWriter(output, new JsonWriterOptions { SkipValidation = true }))
+            Write(writer, document.RootElement, Field.Of(type, null));
+        return output.WrittenMemory;
+    }
+
+    private void Write(Utf8JsonWriter writer, JsonElement value, Field field)
+    {
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Object:
+                writer.WriteStartObject();
+                foreach (var property in value.EnumerateObject())
+                    WriteProperty(writer, property, value, field);
+                writer.WriteEndObject();
+                break;
+            case JsonValueKind.Array:
+                writer.WriteStartArray();
+                var element = field.Element();
+                foreach (var item in value.EnumerateArray())
+                    Write(writer, item, element);
+                writer.WriteEndArray();
+                break;
+            case JsonValueKind.String:
+                writer.WriteStringValue(redaction.Value(value.GetString()!, field.Json?.Type, field.Values));
+                break;
+            case JsonValueKind.Number when field.Values == Sensitive.FlowId && value.TryGetInt64(out var id):
+                writer.WriteNumberValue(redaction.FlowId(id));
+                break;
+            default:
+                value.WriteTo(writer);
+                break;
+        }
+    }
+
+    private void WriteProperty(Utf8JsonWriter writer, JsonProperty property, JsonElement owner, Field of)
+    {
+        if (of.Json is { Kind: JsonTypeInfoKind.Dictionary, KeyType: { } key })
+        {
+            writer.WritePropertyName(redaction.Key(property.Name, key, of.Keys == Sensitive.Text ? Field.KindOf(key) : of.Keys));
+            Write(writer, property.Value, of.Element());
+        }
+        else if (Find(of.Json, property.Name, owner) is { } field)
+        {
+            writer.WritePropertyName(property.Name);
+            Write(writer, property.Value, field);
+        }
+        else
+        {
+            writer.WritePropertyName(redaction.RedactIdentifier(property.Name));
+            Write(writer, property.Value, Field.Unknown);
+        }
+    }
+
+    private Field? Find(JsonTypeInfo? type, string name, JsonElement owner)
+    {
+        if (type is not { Kind: JsonTypeInfoKind.Object })
+            return null;
+        if (type.Type == typeof(ClusterEventObserved) && name == "payload" && owner.TryGetProperty("manifest", out var manifest))
+            return Field.Of(StoredTypes.Find($"{manifest}"), null);
+        if (!_fields.TryGetValue(type, out var fields))
+        {
+            _fields[type] = fields = type.Properties.Where(p => p.Get is not null)
+                .ToDictionary(p => p.Name, p => Field.Of(InfoOf(type, p.PropertyType), Field.DeclarationOf(p.AttributeProvider)));
+        }
+        return fields.GetValueOrDefault(name) ?? (type.Type == typeof(NodeState) && StoredTypes.OfSlice(name) is { } slice ? Field.Of(slice, null) : null);
+    }
+
+    private static JsonTypeInfo? InfoOf(JsonTypeInfo owner, Type? type) =>
+        type is not null && owner.Options.TryGetTypeInfo(Nullable.GetUnderlyingType(type) ?? type, out var info) ? info : null;
+
+    /// <summary>What is known of a value. The elements of a collection inherit its declaration.</summary>
+    private sealed record Field(JsonTypeInfo? Json, Sensitive Values, Sensitive Keys)
+    {
+        public static Field Unknown { get; } = new(null, Sensitive.Text, Sensitive.Text);
+
+        public static Field Of(JsonTypeInfo? json, RedactAttribute? declared) =>
+            new(json, declared?.Values is { } kind and not Sensitive.Text ? kind : KindOf(json?.Type), declared?.Keys ?? Sensitive.Text);
+
+        public static RedactAttribute? DeclarationOf(ICustomAttributeProvider? member) =>
+            member?.GetCustomAttributes(typeof(RedactAttribute), inherit: true).OfType<RedactAttribute>().FirstOrDefault();
+
+        /// <summary>A value type, such as an address or an enum, has a syntax of its own and contains no pod's name.</summary>
+        public static Sensitive KindOf(Type? type) => DeclarationOf(type)?.Values
+            ?? (type is { IsValueType: true, IsGenericType: false } && type != typeof(JsonElement) ? Sensitive.Identifier : Sensitive.Text);
+
+        public Field Element() => Json is null ? this : Of(InfoOf(Json, Json.ElementType), new RedactAttribute(Values) { Keys = Keys });
+    }
+}

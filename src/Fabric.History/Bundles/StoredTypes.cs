@@ -1,0 +1,33 @@
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>The types of all that a node's journals store, by their manifests.</summary>
+internal static class StoredTypes
+{
+    private static readonly Dictionary<string, JsonTypeInfo> s_byManifest = Collect().DistinctBy(stored => stored.Manifest).ToDictionary();
+
+    /// <returns>Null for a manifest that this version does not know.</returns>
+    public static JsonTypeInfo? Find(string manifest) => s_byManifest.GetValueOrDefault(manifest);
+
+    /// <summary>The type of a feature's property in the snapshot of a node's state.</summary>
+    public static JsonTypeInfo? OfSlice(string name) => InstalledFeatures.Of<IStateSlice>().FirstOrDefault(slice => slice.Stored?.Name == name)?.Stored?.Type;
+
+    private static IEnumerable<(string Manifest, JsonTypeInfo Json)> Collect()
+    {
+        var features = InstalledFeatures.Of<FeatureEvents>();
+        EventCatalog[] catalogs = [NodeEvents.Catalog, ClusterEvents.Catalog, .. features.Select(feature => feature.OwnCatalog).OfType<EventCatalog>()];
+        return
+        [
+            .. catalogs.SelectMany(catalog => catalog.Declarations, (_, e) => (e.Manifest, e.Json)),
+            (NodeStateSnapshot.Manifest, NodeStateJson.Default.NodeState), FollowedStreams.Membership.Stored,
+            new Port().StoredState(), new AddressPool().StoredState(), new Bridge().StoredState(), new Tunnel().StoredState(), new NodeNetworks().StoredState(),
+            new FlowRecorder().StoredState(), new NodeLife().StoredState(), new ClusterObserver().StoredState(),
+            .. features.SelectMany(feature => feature.Snapshots),
+        ];
+    }
+}

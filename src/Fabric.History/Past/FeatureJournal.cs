@@ -1,0 +1,96 @@
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>A feature's journal beside the node's, for a part of the state that changes too often to share that one's retention.</summary>
+/// <remarks>It has its own orderings, and the node's clock. So a moment of the node's journal is found in it by its time.</remarks>
+public abstract class FeatureJournal : IContribution
+{
+    public static IReadOnlyList<FeatureJournal> All => InstalledFeatures.Of<FeatureJournal>();
+
+    /// <summary>Completes "the journal of".</summary>
+    public abstract string Title { get; }
+
+    public abstract string FileName { get; }
+
+    /// <summary>It has a <see cref="FeatureEvents.OwnCatalog"/>.</summary>
+    public abstract FeatureEvents Events { get; }
+
+    /// <summary>The stream whose snapshots are the fold over all events.</summary>
+    public abstract PersistenceId SnapshotId { get; }
+
+    public abstract IStateSlice Empty { get; }
+
+    public abstract IStateSlice Read(Snapshot snapshot);
+
+    public abstract Snapshot ToSnapshot(IStateSlice state, long ordering);
+
+    /// <summary>The feature's part of a node's state after an event of this journal.</summary>
+    public abstract IStateSlice Apply(IStateSlice state, long sequenceNr, IEvent e);
+
+    /// <summary>How long after a change of the bridge this journal may get its event.</summary>
+    public abstract TimeSpan RecordingDelay(NodeState state);
+
+    /// <summary>The time to ask for; null for the node's newest moment, after which this journal may have changed.</summary>
+    public static DateTimeOffset? TimeOf(NodeHistory node, DateTimeOffset time) => time == node.Horizon.LastTime ? null : time;
+
+    public string PathBeside(string nodeJournal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeJournal))!, FileName);
+
+    /// <returns>Null if there is none, or it is empty.</returns>
+    /// <exception cref="JournalException">It is damaged.</exception>
+    public async Task<NodeHistory?> OpenBesideAsync(string nodeJournal, CancellationToken cancellationToken)
+    {
+        var path = PathBeside(nodeJournal);
+        try
+        {
+            return File.Exists(path) ? await OpenAsync(path, cancellationToken) : null;
+        }
+        catch (HistoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <exception cref="HistoryException">There is no such file, or it holds no event.</exception>
+    /// <exception cref="JournalException">It is damaged.</exception>
+    public Task<NodeHistory> OpenAsync(string path, CancellationToken cancellationToken) =>
+        NodeHistory.OpenAsync(path, Events.OwnCatalog!, SnapshotId, cancellationToken);
+
+    /// <summary>The state after the last event up to an ordering.</summary>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public async Task<PastSlice> ReadAsync(INodeJournal journal, long through, CancellationToken cancellationToken)
+    {
+        var (stored, catalog) = (await journal.ReadSnapshotAtAsync(SnapshotId, through, cancellationToken), Events.OwnCatalog!);
+        var past = stored is null ? new PastSlice(Empty, 0, null) : new PastSlice(Read(stored), stored.SequenceNr, null);
+        await foreach (var e in journal.ReadAllAsync(past.Ordering + 1, cancellationToken))
+        {
+            if (e.Ordering > through)
+                break;
+            if (!catalog.TryDecode(e.Manifest, e.Payload.Span, out var known))
+                return past with { StoppedAt = $"event #{e.Ordering} of {Title} is {e.Manifest}, which this version does not know" };
+            past = new PastSlice(Apply(past.State, e.SequenceNr, known), e.Ordering, null);
+        }
+        return past;
+    }
+
+    /// <summary>The state at a time. Before the first event of all it is empty.</summary>
+    /// <param name="time">Null: the newest one.</param>
+    /// <returns>Null if the journal has dropped events that it needs.</returns>
+    public async Task<PastSlice?> AtAsync(NodeHistory own, DateTimeOffset? time, CancellationToken cancellationToken)
+    {
+        var ordering = time < own.Horizon.FirstTime ? own.Horizon.FirstOrdering - 1
+            : (await own.MomentAsync(time is null ? null : new EventBound(null, time), cancellationToken)).Ordering;
+        return await ReadAsync(own.Journal, ordering, cancellationToken) is var past && past.Ordering >= own.Horizon.DroppedThrough ? past : null;
+    }
+
+    /// <summary>The first state that can be rebuilt.</summary>
+    internal async Task<PastSlice> FirstAsync(NodeHistory own, CancellationToken cancellationToken) =>
+        await ReadAsync(own.Journal, await own.FirstStateAsync(cancellationToken) ?? own.Horizon.LastOrdering, cancellationToken);
+}
+
+/// <summary>The fold over a feature's journal.</summary>
+/// <param name="Ordering">The last event that is in the state; 0: there was none.</param>
+/// <param name="StoppedAt">Null if the state is complete. Otherwise it names an event that this version does not know.</param>
+public sealed record PastSlice(IStateSlice State, long Ordering, string? StoppedAt);

@@ -1,0 +1,35 @@
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Reads a feature's part of a past state that is neither in the state's snapshots nor in a <see cref="FeatureJournal"/>.</summary>
+public interface IStateLoader : IContribution
+{
+    Task<IStateSlice> LoadAsync(NodeHistory history, Moment moment, CancellationToken cancellationToken);
+}
+
+/// <summary>Completes the fold over a node's journal with what features store elsewhere.</summary>
+public static class FeatureStates
+{
+    /// <summary>A part that its journal no longer knows stays empty.</summary>
+    /// <exception cref="JournalException">A journal is damaged.</exception>
+    public static async Task<PastState> CompleteAsync(NodeHistory history, PastState past, CancellationToken cancellationToken)
+    {
+        foreach (var journal in FeatureJournal.All)
+        {
+            await using var own = await journal.OpenBesideAsync(history.Path, cancellationToken);
+            if (own is not null && await journal.AtAsync(own, FeatureJournal.TimeOf(history, past.Moment.Time), cancellationToken) is { } slice)
+                past = past with { State = past.State.With(slice.State), StoppedAt = past.StoppedAt ?? slice.StoppedAt };
+        }
+        return await LoadAsync(history, past, cancellationToken);
+    }
+
+    internal static async Task<PastState> LoadAsync(NodeHistory history, PastState past, CancellationToken cancellationToken)
+    {
+        foreach (var loader in InstalledFeatures.Of<IStateLoader>())
+            past = past with { State = past.State.With(await loader.LoadAsync(history, past.Moment, cancellationToken)) };
+        return past;
+    }
+}

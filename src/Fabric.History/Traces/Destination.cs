@@ -1,0 +1,27 @@
+using System.Collections.Immutable;
+
+namespace Fabric.History;
+
+/// <summary>What stands between the asked address and the pods, as features have resolved it. Without them the packet goes straight to its target.</summary>
+public sealed record Destination
+{
+    public static Destination Plain { get; } = new();
+
+    /// <summary>What each feature has found. It finds its own again with <see cref="Find{T}"/>.</summary>
+    public ImmutableArray<object> Findings { get; init; } = [];
+
+    /// <summary>The node at which a packet from outside the cluster enters; null if that is not known.</summary>
+    public PastNode? Entry { get; init; }
+
+    /// <summary>Why the packet reaches no pod; null if it may.</summary>
+    public string? Fault { get; init; }
+
+    /// <summary>The packets to follow instead, one for each endpoint; null if the target is not translated.</summary>
+    public IEnumerable<PacketQuestion>? Endpoints { get; init; }
+
+    /// <summary>The feature's journal that the translation comes from; null if there is none.</summary>
+    public FeatureJournal? Journal { get; init; }
+
+    public T? Find<T>()
+        where T : class => Findings.OfType<T>().FirstOrDefault();
+}

@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+
+namespace Fabric.Messages;
+
+public static class CidrSets
+{
+    /// <summary>The fewest CIDRs that cover a block without some of its subnets, in order.</summary>
+    public static List<Cidr> Subtract(Cidr block, IEnumerable<Cidr> except)
+    {
+        var left = new List<Cidr>();
+        Divide(block, Widest(except).AsSpan(), left);
+        return left;
+    }
+
+    /// <summary>Sorted blocks stand directly behind those that contain them.</summary>
+    public static ImmutableArray<Cidr> Widest(IEnumerable<Cidr> blocks)
+    {
+        var widest = ImmutableArray.CreateBuilder<Cidr>();
+        foreach (var block in blocks.Order())
+        {
+            if (widest.Count == 0 || !widest[^1].Contains(block))
+                widest.Add(block);
+        }
+        return widest.ToImmutable();
+    }
+
+    /// <param name="except">Sorted, all within <paramref name="block"/>, none within another.</param>
+    private static void Divide(Cidr block, ReadOnlySpan<Cidr> except, List<Cidr> left)
+    {
+        if (except.IsEmpty)
+        {
+            left.Add(block);
+            return;
+        }
+        if (except[0].PrefixLength <= block.PrefixLength)
+            return;
+        var upper = block.Subnet(block.PrefixLength + 1, 1);
+        var split = 0;
+        while (split < except.Length && except[split].Network < upper.Network)
+            split++;
+        Divide(block.Subnet(block.PrefixLength + 1, 0), except[..split], left);
+        Divide(upper, except[split..], left);
+    }
+}

@@ -1,0 +1,57 @@
+using Fabric.Agent.Options;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <param name="BridgeResources">The resources of the Node that stand for bridges; null writes none.</param>
+/// <param name="HasVSwitchPeers">Whether to reach the nodes that run k-vswitch.</param>
+/// <param name="HasFlannelPeers">Whether to reach the nodes that run flannel.</param>
+public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool HasVSwitchPeers, bool HasFlannelPeers)
+{
+    public static OptionSpec[] Specs =>
+    [
+        new("bridge-marker", "on|off", "Publish each Open vSwitch bridge as a resource of the Node, like ovs-cni's marker.", "off")
+            { IsForUninstall = true },
+        new("bridge-marker-prefix", "NAME", "The prefix of those resources' names: NAME/BRIDGE.", BridgeResources.DefaultPrefix) { IsForUninstall = true },
+        new("bridge-marker-capacity", "N", "The number of pod interfaces that each of those resources offers.", "1000"),
+        new("k-vswitch-peers", "on|off", "Connect to the nodes that still run k-vswitch, using their VSwitchConfig objects.", "off"),
+        new("flannel-peers", "on|off", "Connect to the nodes that still run flannel's VXLAN backend, using their Node annotations.", "off"),
+    ];
+
+    internal static NodeOptions Read(NodeOptions options, OptionValues values)
+    {
+        var own = new CompatibilityOptions(ReadBridgeResources(values), values.IsOn("k-vswitch-peers"), values.IsOn("flannel-peers"));
+        return options.With(own) with { HasForeignPeers = own.HasVSwitchPeers || own.HasFlannelPeers, NeedsTunnelChecksums = own.HasFlannelPeers };
+    }
+
+    internal void Check(NodeOptions options, OptionValues values)
+    {
+        if (BridgeResources is not null)
+            values.FailWithoutKubernetes(options, "bridge-marker", "resources are on Node objects");
+        if (HasVSwitchPeers)
+            values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs are objects of Kubernetes");
+        if (HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
+            values.Fail("flannel-peers", "flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
+        // No default: the port is fixed for the cluster's life, and must not change when this option is removed.
+        if (HasFlannelPeers && (options.Overlay != OverlayKind.Vxlan || values.Raw.IsDefault("overlay-port")))
+            values.Fail("flannel-peers", "set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
+    }
+
+    private static BridgeResources? ReadBridgeResources(OptionValues values)
+    {
+        var (isOn, prefix) = (values.IsOn("bridge-marker"), values.Raw.Text("bridge-marker-prefix")!);
+        if (BridgeResources.PrefixFault(prefix) is { } fault)
+            values.Fail("bridge-marker-prefix", $"'{prefix}' {fault}");
+        var capacity = values.Number("bridge-marker-capacity", 1, 1_000_000);
+        return isOn ? new BridgeResources(prefix, capacity) : null;
+    }
+}
+
+public static class CompatibilityOptionsAccess
+{
+    extension(NodeOptions options)
+    {
+        public CompatibilityOptions Compatibility => options.Of<CompatibilityOptions>();
+    }
+}

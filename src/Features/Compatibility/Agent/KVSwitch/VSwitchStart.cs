@@ -1,0 +1,30 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <summary>While nodes still run k-vswitch, its settings fill the options that are not set.</summary>
+internal sealed class VSwitchStart : IStartStep
+{
+    public bool UsesApi(RawOptions raw) => raw.Text("k-vswitch-peers") == "on";
+
+    public async Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken)
+    {
+        var (raw, api, errors, report) = start;
+        if (api is null || !UsesApi(raw))
+            return null;
+        var reader = new VSwitchSettingsReader(api, raw.Text("state-dir")!, report);
+        var settings = await reader.ReadAsync(cancellationToken);
+        // An agent that ran here before began without them, and a restart must not need the API.
+        if (settings is null && VSwitchSettings.CanAddTo(raw) && !StateDirectory.IsInUse(raw.Text("state-dir")!))
+        {
+            throw new AgentException("the first start needs k-vswitch's settings from the Kubernetes API, because --cluster-cidr, --service-cidr "
+                + "and --overlay are not all set");
+        }
+        foreach (var option in VSwitchSettings.AddTo(raw, settings ?? [], errors))
+            report($"{option} is {raw.Text(option)}, from {raw.Source(option)}: set the option before k-vswitch's objects are deleted");
+        return settings is { } known ? _ => reader.Remember(known) : null;
+    }
+}

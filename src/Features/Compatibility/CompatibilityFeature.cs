@@ -1,0 +1,11 @@
+using Fabric.Messages;
+
+namespace Fabric.Compatibility;
+
+/// <summary>Serves the configurations of other plugins (docs/guides/migration.md). <c>CompatibilityAgentFeature</c> declares the agent's part.</summary>
+public static class CompatibilityFeature
+{
+    public static IContribution[] ForJournals() => [new OvsCniHistory()];
+
+    public static IContribution[] ForCommandLine() => ForJournals();
+}

@@ -1,0 +1,31 @@
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.FlowRecords;
+
+/// <summary>A dry run evaluates the newest recorded connections.</summary>
+internal sealed class RecordedPackets : IDryRunSource
+{
+    private const int MaxConnections = 2000;
+
+    public IEnumerable<PacketQuestion> PacketsOf(NodeState state, string stateDirectory) =>
+        state.Agent is { } agent ? Recorded(stateDirectory, agent.Node) : [];
+
+    private static IEnumerable<PacketQuestion> Recorded(string stateDir, NodeName node)
+    {
+        try
+        {
+            var recorded = RecordedConnections.Read(
+                Path.Combine(stateDir, TrafficFile.Name), node, DateTimeOffset.UtcNow, _ => false, null, MaxConnections, CancellationToken.None);
+            return recorded.Connections.Where(c => c is { Network: null, Port: > 0 } && Enum.IsDefined((PacketProtocol)c.Protocol))
+                .Select(c => PacketQuestion.Between(c.Source, c.Target, (PacketProtocol)c.Protocol, c.Port));
+        }
+        catch (JournalException)
+        {
+            // Flow records may be off.
+            return [];
+        }
+    }
+}

@@ -1,0 +1,9 @@
+namespace Fabric.Policy.Agent;
+
+/// <summary>The connections that this node has recorded. Another feature registers it; without one, policies can't be tested.</summary>
+public interface IConnectionRecords
+{
+    /// <summary>Call it on the event loop.</summary>
+    /// <param name="isWanted">Selects the pods whose connections count; null: all.</param>
+    Task<ConnectionsAnswer> ReadConnectionsAsync(Func<SeenPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
+}

@@ -1,0 +1,41 @@
+using Fabric.Agent.Options;
+
+namespace Fabric.Policy.Agent;
+
+/// <param name="IsOn">Whether the cluster's policies hold for this node's pods. Without the Kubernetes API there are none.</param>
+public sealed record PolicyOptions(bool IsOn, LoggedDrops LoggedDrops)
+{
+    public static OptionSpec[] Specs =>
+    [
+        new("network-policy", "on|off", "Enforce the cluster's NetworkPolicies, ClusterNetworkPolicies and MultiNetworkPolicies.", "on"),
+        new("log-drops", "annotated|all|off",
+            "Log the packets that policies drop: where the annotation fabric.cni.dev/log-drops is set, all, or none.", "annotated"),
+    ];
+
+    /// <summary>Whether the agent gets a copy of every dropped packet, logged or not. A feature that records them sets it.</summary>
+    public bool CopiesAllDrops { get; init; }
+
+    internal DropCopies DropCopies => CopiesAllDrops ? DropCopies.All : LoggedDrops != LoggedDrops.Off ? DropCopies.Logged : DropCopies.None;
+
+    internal static PolicyOptions Read(OptionValues values) =>
+        new(values.IsOn("network-policy"), Enum.Parse<LoggedDrops>(values.OneOf("log-drops", "annotated", "all", "off"), ignoreCase: true));
+}
+
+/// <summary>Which of the packets that policies drop are logged.</summary>
+public enum LoggedDrops
+{
+    /// <summary>Those of isolated pods whose Namespace has an annotation, and those that a ClusterNetworkPolicy with one denies.</summary>
+    Annotated,
+
+    All,
+
+    Off,
+}
+
+public static class PolicyOptionsAccess
+{
+    extension(NodeOptions options)
+    {
+        public PolicyOptions Policy => options.Of<PolicyOptions>();
+    }
+}

@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Ovs.Tracing;
+
+namespace Fabric.Policy;
+
+/// <summary>Network policies in <c>trace</c> and <c>why</c>.</summary>
+internal sealed class PolicyTrace : ITraceStep
+{
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends) =>
+        end is JourneyEnd.Dropped dropped && ends.Refusal(dropped.Node.State, dropped.Verdict.Table) is { } ruling
+            ? dropped with { Explanation = new PolicyDrop(ruling) } : end;
+
+    /// <summary>The rule that decided by this flow.</summary>
+    public string? Describe(Flow flow, PastNode node, TracedEnds? ends)
+    {
+        if (!Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != PolicyFeature.FlowKind)
+            return null;
+        if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
+            return rule.ToString();
+        // A rule for everyone on every port is one flow, which does not say its number.
+        return TracedRulings.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
+    }
+
+    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => PolicyProperties.OfTrace.AddTo(answer,
+        exchange.Fault is JourneyEnd.Dropped { Ruling: { } ruling } end ? TracedPolicy.Of(end.Node.Name, ruling) : null);
+
+    public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories,
+        CancellationToken cancellationToken) =>
+        exchange.Fault is JourneyEnd.Dropped { Verdict.Flow: not null, TrackerFault: null, Ruling: { } ruling } end
+            ? await new PolicyCauses(histories[end.Node.Name]).OfAsync(ruling, end.Node.State, cancellationToken) : null;
+
+    public string? FindOverride(Exchange exchange)
+    {
+        var ruling = exchange.Fault is JourneyEnd.Dropped dropped ? dropped.Ruling
+            : exchange.Packet?.End is JourneyEnd.Delivered delivered ? exchange.Ends?.Ask(delivered.Node.State, PolicyDirection.Ingress) : null;
+        return ruling?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
+    }
+}
+
+internal sealed record PolicyDrop(PolicyRuling Ruling) : DropExplanation(Ruling.Reason, Ruling.Remedy);
+
+public static class PolicyProperties
+{
+    internal static AnswerProperty<TracedPolicy> OfTrace => new("policy", PolicyAnswerJson.Default.TracedPolicy);
+
+    extension(TraceAnswer answer)
+    {
+        /// <summary>The policy that dropped the packet or its reply; null if none did.</summary>
+        public TracedPolicy? Policy => OfTrace.Of(answer);
+    }
+
+    extension(JourneyEnd.Dropped dropped)
+    {
+        /// <summary>What the policies say that ask for the drop; null if none do.</summary>
+        public PolicyRuling? Ruling => (dropped.Explanation as PolicyDrop)?.Ruling;
+    }
+}
+
+/// <summary>Why policies dropped a packet.</summary>
+/// <param name="Pod">Whose policies: NAMESPACE/NAME.</param>
+/// <param name="Rule">The rule that denies it; null if it is dropped because no rule allows it.</param>
+/// <param name="Closest">The rules that nearly allow it, each with what is different.</param>
+/// <param name="Remedy">What to change.</param>
+public sealed record TracedPolicy(
+    NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)
+{
+    public static TracedPolicy Of(NodeName node, PolicyRuling ruling) => new(
+        node, ruling.Pod.Key, ruling.Direction, ruling.Reason, ruling.Rule, [.. ruling.Closest.Select(c => c.ToString())], ruling.Remedy);
+}

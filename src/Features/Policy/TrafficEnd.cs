@@ -1,0 +1,48 @@
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.Policy;
+
+/// <summary>The source or target of a flow, with the names that it had at the time.</summary>
+/// <param name="Address">The unspecified address stands for the external addresses beyond a node's limit.</param>
+/// <param name="Node">The node itself, or the pod's node.</param>
+public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName? Node = null)
+{
+    [Redact(Sensitive.Namespace)]
+    public string? Namespace { get; init; }
+
+    [Redact(Sensitive.Pod)]
+    public string? Pod { get; init; }
+
+    /// <summary>The name of the pod's Deployment, StatefulSet, DaemonSet, Job or CronJob; otherwise the pod's own.</summary>
+    [Redact(Sensitive.Label)]
+    public string? Workload { get; init; }
+
+    /// <summary>The labels that identify the workload, as a selector: <c>app=web,component=api</c>.</summary>
+    [Redact(Sensitive.Selector)]
+    public string? Labels { get; init; }
+
+    /// <summary>True for a pod whose name the recording node could not find out.</summary>
+    [JsonIgnore]
+    public bool IsUnnamed => Kind == TrafficEndKind.Pod && Pod is null;
+
+    [JsonIgnore]
+    public string WorkloadName => Workload is null ? ToString() : $"{Namespace}/{Workload}";
+
+    public override string ToString() => Pod is not null ? $"{Namespace}/{Pod}"
+        : Kind == TrafficEndKind.Node ? $"node {Node}"
+        : Address.Bits == 0 ? "other addresses" : $"{Address}";
+}
+
+[JsonConverter(typeof(JsonStringEnumConverter<TrafficEndKind>))]
+public enum TrafficEndKind
+{
+    [JsonStringEnumMemberName("external")]
+    External,
+
+    [JsonStringEnumMemberName("pod")]
+    Pod,
+
+    [JsonStringEnumMemberName("node")]
+    Node,
+}

@@ -1,0 +1,56 @@
+using System.Collections.Immutable;
+using System.Net;
+using Fabric.Agent.Options;
+using Fabric.Messages;
+
+namespace Fabric.Services.Agent;
+
+/// <summary>The options beside <see cref="NodeOptions.Services"/>.</summary>
+/// <param name="NodePortCidrs">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>
+/// <param name="HasLocalhostNodePorts">Whether the node also reaches them at 127.0.0.0/8.</param>
+/// <param name="MinConntrackEntries">The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0 leaves its settings alone.</param>
+/// <param name="HealthAddress">Where load balancers ask for the node's health; null: nowhere.</param>
+public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool HasLocalhostNodePorts, int MinConntrackEntries, IPEndPoint? HealthAddress)
+{
+    /// <summary>That of kube-proxy, which cloud load balancers ask by default.</summary>
+    public const int HealthPort = 10256;
+
+    public static OptionSpec[] Specs =>
+    [
+        new("services", "off|pods|all", "The clients for which Fabric replaces kube-proxy: none, pods only, or all (also the node and external clients).",
+            "off"),
+        new("nodeport-addresses", "CIDR[,…]", "With --services all, the node addresses at which node ports are open.", "", "all but loopback"),
+        new("localhost-nodeports", "on|off",
+            "With --services all, whether a node also reaches its node ports at 127.0.0.1, as with kube-proxy in iptables mode.", "off"),
+        new("conntrack-min", "auto|N|off",
+            "With --services all, the size to which a smaller conntrack table is raised. off leaves its size and TCP timeouts alone.", "auto",
+            "65536 entries per CPU, at least 262144"),
+        new("service-health-address", "ADDR:PORT|off",
+            "With --services all, the address for load balancers' health checks, including those of health check node ports.", null,
+            $"port {HealthPort} of all addresses"),
+    ];
+
+    internal static NodeOptions Read(NodeOptions options, OptionValues values)
+    {
+        var scope = Enum.Parse<ServiceScope>(values.OneOf("services", "off", "pods", "all"), ignoreCase: true);
+        var own = new ServiceOptions(values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
+            values.Raw.Text("service-health-address") is null ? OptionValues.AllAddresses(HealthPort) : values.ListenAddress("service-health-address"));
+        return options.With(own) with { Services = scope };
+    }
+
+    private static int ReadConntrackMin(OptionValues values) => values.Raw.Text("conntrack-min") switch
+    {
+        "off" => 0,
+        // Twice kube-proxy's default, because a connection has entries in up to three of the bridge's zones too.
+        "auto" => Math.Max(262_144, 65_536 * Environment.ProcessorCount),
+        _ => values.Number("conntrack-min", 1024, 1 << 28),
+    };
+}
+
+public static class ServiceOptionsAccess
+{
+    extension(NodeOptions options)
+    {
+        public ServiceOptions Proxy => options.Of<ServiceOptions>();
+    }
+}

@@ -1,0 +1,31 @@
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Services;
+
+/// <summary>The groups that choose Services' endpoints, for <c>trace</c> and <c>verify</c>.</summary>
+internal sealed class ServiceGroupOwner : IGroupOwner
+{
+    public IEnumerable<OwnedGroup> GroupsOf(NodeState state) =>
+        from frontend in state.ProxyScope == ServiceScope.Off ? [] : state.Services.Frontends
+        let subject = $"Service {frontend}"
+        from owned in FrontendGroups.For(frontend, state.Services.Scope)
+        select new OwnedGroup(owned, subject, new FrontendChanged(frontend.Id));
+
+    public bool MayOwn(GroupDescription group, NodeState state) => state.ProxyScope == ServiceScope.Off && ServiceGroups.IsOne(group);
+
+    public async Task<IReadOnlyDictionary<Because,
+        EventEntry>> FindCausesAsync(NodeHistory node, IEnumerable<Because> causes, CancellationToken cancellationToken)
+    {
+        HashSet<uint> frontends = [.. causes.OfType<FrontendChanged>().Select(cause => cause.Id)];
+        await using var services = frontends.Count == 0 ? null : await ServiceHistory.Instance.OpenBesideAsync(node.Path, cancellationToken);
+        var changes = services is null ? [] : await ServiceHistory.LastChangesAsync(services, services.Horizon.LastOrdering, frontends, cancellationToken);
+        return changes.ToDictionary(
+            Because (change) => new FrontendChanged(change.Key), change => EventEntries.Of(change.Value.Envelope, ServiceEvents.Catalog, withPayload: false));
+    }
+}
+
+/// <summary>The last event that changed a Service's port.</summary>
+internal sealed record FrontendChanged(uint Id) : Because;

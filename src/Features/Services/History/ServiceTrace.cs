@@ -1,0 +1,47 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Services;
+
+/// <summary>Services in <c>trace</c>, <c>why</c> and dry runs.</summary>
+internal sealed class ServiceTrace : ITraceStep, IDryRunSource
+{
+    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuestion question) =>
+        AskedService.Find(nodes, question, destination) is not { } service ? destination : destination with
+        {
+            Findings = destination.Findings.Add(service), Fault = service.Fault, Journal = ServiceHistory.Instance,
+            Endpoints = service.Endpoints.Select(endpoint => service.To(endpoint, question)),
+        };
+
+    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Service = exchange.Service?.ToString() };
+
+    public CauseChain? CauseOf(VerdictFlip flip) => flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change) : null;
+
+    public string? RemedyFor(Exchange exchange) => exchange is not { Service.Frontend: { } service, Missing: not null } ? null
+        : "make one of its pods ready, or see what its EndpointSlices say: "
+            + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml";
+
+    public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuestion question) =>
+        e is ServicesChanged change && AskedService.IsChangedBy(change, last.Service, question);
+
+    /// <summary>One pod of each family connects to each Service.</summary>
+    public IEnumerable<PacketQuestion> PacketsOf(NodeState state, string stateDirectory)
+    {
+        IpAddress[] clients = [.. state.Ports.Values.Where(p => p.IsWanted).SelectMany(p => p.Addresses).Select(a => a.Address).DistinctBy(a => a.IsV6)];
+        return from frontend in state.Services.Frontends
+               from client in clients
+               from address in frontend.Addresses.Where(a => a.Address.IsV6 == client.IsV6).Take(1)
+               select PacketQuestion.Between(client, address.Address, (PacketProtocol)frontend.Protocol, frontend.Port);
+    }
+}
+
+public static class ServiceProperties
+{
+    extension(Exchange exchange)
+    {
+        /// <summary>The Service that was asked; null if the packet was to something else, or if the host translates it.</summary>
+        public AskedService? Service => exchange.Destination.Find<AskedService>();
+    }
+}

@@ -1,0 +1,21 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Services;
+
+/// <summary>Replaces kube-proxy (docs/guides/services.md). <c>ServicesAgentFeature</c> declares the agent's part.</summary>
+public static class ServicesFeature
+{
+    public const FlowKind FlowKind = (FlowKind)4;
+
+    /// <summary>Its route on the admin socket. It takes <c>at</c>: a past moment, as <c>--at</c> of the command does.</summary>
+    public const string Path = "/v1/services";
+
+    public static IContribution[] ForJournals() =>
+    [
+        new ServiceEvents(), ServiceState.Empty, ServiceHistory.Instance,
+        new ServiceFlowOwner(), new ServiceGroupOwner(), new ServiceTrace(), new ServiceDifference(),
+    ];
+
+    public static IContribution[] ForCommandLine() => [.. ForJournals(), new ServiceCommands()];
+}

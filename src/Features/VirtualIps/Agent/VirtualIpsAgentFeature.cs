@@ -1,0 +1,35 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
+using Fabric.Datapath.Drivers;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>The leader assigns the addresses of pools to objects and nodes, and each node announces its own.</summary>
+public sealed class VirtualIpsAgentFeature : AgentFeature
+{
+    public override IEnumerable<OptionSpec> Options => VirtualIpOptions.Specs;
+
+    public static IContribution[] ForAgent() => [.. VirtualIpsFeature.ForJournals(), new VirtualIpsAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(new VirtualIpOptions(values.IsOn("ignore-exclude-lb")));
+
+    public override void AddServices(IServiceCollection services, NodeOptions options)
+    {
+        services.AddAddresses();
+        if (options.Kubernetes is not null)
+            services.AddAddressEvents();
+    }
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
+        .AddSingleton<IFloatingAddresses>(VirtualIpParts.OpenFloatingAddresses)
+        .AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
+
+    public override HostCleanup CleanupOf(RawOptions options) => new()
+    {
+        Tables = ["inet fabric-addresses"],
+        RemoveRoutes = host => [.. host.ListAddresses().Where(ManagedAddress.Is).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
+    };
+}

@@ -1,0 +1,23 @@
+using System.Text.Json.Serialization;
+using Fabric.Cluster;
+
+namespace Fabric.VirtualIps;
+
+/// <summary>The streams of virtual IPs, whose whole past is in each node's journal.</summary>
+public static class VirtualIpStreams
+{
+    public static FollowedStream<ClusterAddresses.State> Addresses { get; } =
+        new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Held.Count + s.Resting.Count);
+
+    public static FollowedStream<AddressPlaces.State> AddressPlaces { get; } =
+        new("address-places", new AddressPlaces(), VirtualIpStateJson.Default.FollowedAddressPlaces, s => s.Places.Count + s.Nodes.Count);
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectRequiredConstructorParameters = false)]
+[JsonSerializable(typeof(ClusterAddresses.State), TypeInfoPropertyName = "ClusterAddressesState")]
+[JsonSerializable(typeof(AddressPlaces.State), TypeInfoPropertyName = "AddressPlacesState")]
+[JsonSerializable(typeof(KnownPlaces))]
+[JsonSerializable(typeof(FollowedState<ClusterAddresses.State>), TypeInfoPropertyName = "FollowedAddresses")]
+[JsonSerializable(typeof(FollowedState<AddressPlaces.State>), TypeInfoPropertyName = "FollowedAddressPlaces")]
+internal sealed partial class VirtualIpStateJson : JsonSerializerContext;

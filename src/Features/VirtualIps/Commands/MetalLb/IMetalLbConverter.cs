@@ -1,0 +1,23 @@
+using System.Text.Json.Nodes;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps;
+
+/// <summary>Converts MetalLB's objects of another way to announce pools than ARP and NDP.</summary>
+public interface IMetalLbConverter : IContribution
+{
+    /// <summary>As kubectl names them.</summary>
+    IEnumerable<string> Resources { get; }
+
+    /// <summary>What it converts, for the command's help: what follows "MetalLB's pools".</summary>
+    string Description { get; }
+
+    /// <summary>The kind of its advertisements.</summary>
+    string AdvertisementKind { get; }
+
+    /// <summary>The fields of each kind's spec that it reads. Any other field gets a warning.</summary>
+    IReadOnlyDictionary<string, string[]> Fields { get; }
+
+    /// <param name="pools">The IPAddressPools that were converted.</param>
+    IEnumerable<JsonObject> Convert(MetalLbConversion conversion, IReadOnlyList<MetalLbObject> pools);
+}

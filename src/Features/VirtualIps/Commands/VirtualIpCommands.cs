@@ -1,0 +1,26 @@
+using Fabric.CommandLine.Checks;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps;
+
+/// <summary><c>fabric addresses</c> and <c>fabric convert</c>, and virtual IPs in the other commands.</summary>
+internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INodeLocator, IClusterObjects
+{
+    public IEnumerable<string> Resources => ["addresspools.fabric.cni.dev"];
+
+    public void AddTo(CommandTree tree)
+    {
+        tree.Add(CommandGroup.State, AddressesCommand.Make(tree.Common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
+        tree.Add(CommandGroup.Administration, new ConvertCommand(tree.Common, tree.Kubectl).Make(tree.SetExamples));
+    }
+
+    public bool RunsLocally(string name) => name == ConvertCommand.Name;
+
+    public async Task<NodeName?> FindAsync(AgentClient agent, IpAddress address, CancellationToken cancellationToken)
+    {
+        var (_, known) = await agent.GetAsync(VirtualIpPaths.Addresses, VirtualIpAnswerJson.Default.AddressesAnswer, cancellationToken);
+        return known.Addresses.FirstOrDefault(a => a.Address == address)?.Place?.Node;
+    }
+}
