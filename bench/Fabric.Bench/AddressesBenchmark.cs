@@ -46,7 +46,7 @@ internal static class AddressesBenchmark
         Measure("find the pool full", full, Asking("api"));
 
         IEnumerable<ClusterAddresses.Command.Give> Asking(string name) => Enumerable.Range(0, services)
-            .Select(i => new ClusterAddresses.Command.Give(new AddressHolder("Service", "shop", $"{name}-{i}", $"uid-{name}-{i}"), false, ["public"]));
+            .Select(i => new ClusterAddresses.Command.Give(new AddressOwner("Service", "shop", $"{name}-{i}", $"uid-{name}-{i}"), false, ["public"]));
 
         ClusterAddresses.State After(ClusterAddresses.State from, IEnumerable<ICommand> commands) => commands.Aggregate(from, (state, command) =>
             entity.Decide(state, command, DateTimeOffset.UnixEpoch) is Decision.Accepted accepted ? accepted.Events.Aggregate(state, entity.Evolve) : state);
@@ -101,7 +101,7 @@ internal static class AddressesBenchmark
         Await(run.Loop, () => objects.Served == addresses && cluster.Answers.WhyNotAnswered() is null, $"{Nodes} nodes answer for {addresses:n0} addresses");
         var dead = cluster.Machines.First(m => m != cluster.Holder);
         cluster.Store.Faults = StoreFaults.None;
-        var (its, began) = (dead.Kernel.FloatingAddresses, run.Loop.Now);
+        var (its, began) = (dead.Kernel.VirtualIps, run.Loop.Now);
         dead.PowerOff();
         while (cluster.Network.Holders() is var holders && !its.All(holders.Contains))
             run.Loop.RunFor(TimeSpan.FromMilliseconds(10));

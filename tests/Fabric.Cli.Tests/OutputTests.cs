@@ -102,13 +102,13 @@ public sealed partial class OutputTests
         await using var admin = await RunningAdmin.StartAsync();
         var at = admin.Node.Read().At;
 
-        admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], TimeSpan.FromHours(72), at.AddHours(50));
+        admin.Node.Upgrade = new UpgradeStatus(1, IsFinal: false, [], TimeSpan.FromHours(72), at.AddHours(50));
         await SaysAsync("not final: agents can roll back to the previous release until fabric upgrade finalize, or for 2 d 2 h");
-        admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], null, null);
+        admin.Node.Upgrade = new UpgradeStatus(1, IsFinal: false, [], null, null);
         await SaysAsync("not final: agents can roll back to the previous release until fabric upgrade finalize");
-        admin.Node.Upgrade = new UpgradeFacts(2, IsFinal: true, [], TimeSpan.FromHours(72), null);
+        admin.Node.Upgrade = new UpgradeStatus(2, IsFinal: true, [], TimeSpan.FromHours(72), null);
         await SaysAsync("final: agents of earlier releases can no longer join");
-        admin.Node.Upgrade = new UpgradeFacts(1, IsFinal: false, [], null, null) { IsNewCluster = true };
+        admin.Node.Upgrade = new UpgradeStatus(1, IsFinal: false, [], null, null) { IsNewCluster = true };
         Assert.DoesNotContain("upgrade", (await CliBinary.RunAsync(admin.SocketPath, "status")).Stdout, StringComparison.Ordinal);
 
         async Task SaysAsync(string expected) =>

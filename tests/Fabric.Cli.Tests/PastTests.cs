@@ -111,8 +111,9 @@ public sealed class PastTests
         await admin.Journal.SaveSnapshotAsync(FollowedStreams.Membership.ToSnapshot(followed, admin.Journal.LastOrdering, default), CancellationToken.None);
         var addresses = new FollowedState<ClusterAddresses.State>(ClusterAddresses.Id("fabric"), 5, 0, SampleNode.Addresses);
         await admin.Journal.SaveSnapshotAsync(VirtualIpStreams.Addresses.ToSnapshot(addresses, admin.Journal.LastOrdering, default), CancellationToken.None);
-        var places = new FollowedState<AddressPlaces.State>(AddressPlaces.Id("fabric"), 4, 0, SampleNode.Places);
-        await admin.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressPlaces.ToSnapshot(places, admin.Journal.LastOrdering, default), CancellationToken.None);
+        var places = new FollowedState<AddressAssignments.State>(AddressAssignments.Id("fabric"), 4, 0, SampleNode.Places);
+        await admin.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressAssignments.ToSnapshot(places, admin.Journal.LastOrdering, default),
+            CancellationToken.None);
     }
 
     private static async Task WriteOtherAsync(string path)

@@ -37,7 +37,7 @@ public sealed class EventCatalogTests
         var types = new[]
             {
                 typeof(MembershipEvent), typeof(PodCidrEvent), typeof(MeshEvent), typeof(VirtualNetworkEvent), typeof(ClusterAddressEvent),
-                typeof(AddressPlaceEvent), typeof(EgressEvent), typeof(ClusterKeyEvent),
+                typeof(AssignmentEvent), typeof(EgressEvent), typeof(ClusterKeyEvent),
             }
             .SelectMany(t => t.GetNestedTypes())
             .Where(t => typeof(IEvent).IsAssignableFrom(t))

@@ -40,7 +40,7 @@ public abstract class MachineContract
     public Task A_machine_whose_agent_has_died_lets_go_by_itself() => RunAsync(async bench =>
     {
         await HoldAsync(bench.NewAddresses(), s_long, s_first, s_third);
-        await HoldAsync(bench.NewAddresses(), IFloatingAddresses.Shortest, s_first, s_third);
+        await HoldAsync(bench.NewAddresses(), IVirtualIpDriver.Shortest, s_first, s_third);
 
         var next = bench.NewAddresses();
         await bench.EventuallyAsync(async () => (await ReadAsync(next)).Length == 0, "nobody renews, and the machine holds nothing");
@@ -93,10 +93,10 @@ public abstract class MachineContract
             Assert.Equal(MachineAnswer.Unknown, await AskAsync(bench, other, TimeSpan.FromMilliseconds(100)));
     });
 
-    private static Task HoldAsync(IFloatingAddresses at, TimeSpan atMost, params ImmutableArray<IpAddress> addresses) =>
+    private static Task HoldAsync(IVirtualIpDriver at, TimeSpan atMost, params ImmutableArray<IpAddress> addresses) =>
         at.HoldAsync([.. addresses.Select(a => new VirtualIp(a))], atMost, default);
 
-    private static async Task<IpAddress[]> ReadAsync(IFloatingAddresses at) => [.. await at.ReadAsync(default)];
+    private static async Task<IpAddress[]> ReadAsync(IVirtualIpDriver at) => [.. await at.ReadAsync(default)];
 
     private static Task<MachineAnswer> AskAsync(MachineBench bench, IpAddress machine, TimeSpan within) => bench.Probe.AskAsync(machine, within, default);
 }

@@ -30,8 +30,8 @@ public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapL
             ? ("ip6", lab.First.Lab.AddressV6!, $"[{endpoint.AddressV6}]") : ("ip", lab.First.Lab.Address, endpoint.Address);
         using IDisposable service = LabTraffic.Serve(endpoint.Namespace, 80, "service"), hostPort = LabTraffic.Serve(pod.Namespace, 80, "host-port");
         using var node = NetworkNamespace.Open(lab.First.Namespace.NetnsPath);
-        using var addresses = node.Run(() => new LinuxFloatingAddresses([IpAddress.From(own)], TimeProvider.System, _ => { }));
-        await addresses.HoldAsync([new VirtualIp(IpAddress.Parse(address), null)], IFloatingAddresses.Longest, default);
+        using var addresses = node.Run(() => new LinuxVirtualIpDriver([IpAddress.From(own)], TimeProvider.System, _ => { }));
+        await addresses.HoldAsync([new VirtualIp(IpAddress.Parse(address), null)], IVirtualIpDriver.Longest, default);
         // One step later has the effect of being older.
         lab.First.Namespace.Run("nft",
             $"table {family} fab-t {{ chain proxy {{ type nat hook prerouting priority -99; {family} daddr {address} tcp dport 18081 dnat to {target}:80; }}; }}");
@@ -48,7 +48,7 @@ public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapL
         {
             portmap.Del(result);
             lab.First.Namespace.Run("nft", $"delete table {family} fab-t");
-            await addresses.HoldAsync([], IFloatingAddresses.Longest, default);
+            await addresses.HoldAsync([], IVirtualIpDriver.Longest, default);
         }
 
         Task<string?> AskAsync(string at) => LabTraffic.AskAsync(lab.Underlay.Namespace, at, 18081, client);

@@ -57,7 +57,7 @@ public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixtu
                 // The server sees the client itself only by way of its own node.
                 await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(lab.Underlay.Namespace, address, 80, client) is { } answer
                     && answer.StartsWith("shop ", StringComparison.Ordinal) && (answer == $"shop {client}") == (holder == pod.Node),
-                    $"{holder.Lab.Name} announces {address}", FloatingAddressTests.Long);
+                    $"{holder.Lab.Name} announces {address}", VirtualIpTests.Long);
             }
             (await FabricTool.RunAsync(holder, "node", "undrain", drained.Lab.Name)).MustEndWith(0);
         }

@@ -41,7 +41,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
             for (var number = 1; number <= Services; number++)
             {
                 var random = new Random(number);
-                var service = new AskedService(random.Next(3) == 0, random.Next(2) == 0, random.Next(3) == 0,
+                var service = new TracedService(random.Next(3) == 0, random.Next(2) == 0, random.Next(3) == 0,
                     [.. servers.Select(s => new ServingEnd(s.Name, s.Address, s.Node, s.IsPod, (ServingState)random.Next(4)))]);
                 Put(number, service);
                 foreach (var (client, at) in clients)
@@ -56,7 +56,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
         }
     });
 
-    private async Task AskAsync(int number, AskedService service, AskingEnd client, LabNamespace at)
+    private async Task AskAsync(int number, TracedService service, AskingEnd client, LabNamespace at)
     {
         foreach (var node in lab.Nodes)
             await ExpectAsync(node, node.Lab.Address.ToString(), 30100 + number, AskedAddress.Other);
@@ -91,7 +91,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
 
     private static string NameIn(string answer) => answer[..answer.IndexOf(' ')];
 
-    private void Put(int number, AskedService service)
+    private void Put(int number, TracedService service)
     {
         var endpoints = new StringBuilder();
         foreach (var end in service.Ends.Where(e => e.State != ServingState.Absent))

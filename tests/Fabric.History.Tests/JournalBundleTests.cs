@@ -176,12 +176,12 @@ public sealed class JournalBundleTests
     public async Task Redacted_addresses_of_the_cluster_have_other_holders_and_nodes()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        var (state, source) = (sample.Node.State, AddressPlaces.Id("fabric"));
+        var (state, source) = (sample.Node.State, AddressAssignments.Id("fabric"));
         await sample.Journal.SaveSnapshotAsync(VirtualIpStreams.Addresses.ToSnapshot(
             new FollowedState<ClusterAddresses.State>(ClusterAddresses.Id("fabric"), 5, 0, SampleNode.Addresses), state.Ordering, state.Hlc), s_none);
-        await sample.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressPlaces.ToSnapshot(
-            new FollowedState<AddressPlaces.State>(source, 4, 0, SampleNode.Places), state.Ordering, state.Hlc), s_none);
-        var moved = new AddressPlaceEvent.AddressNodesChanged([new NodeName("node-x")], [], [new NodeName("node-c")]);
+        await sample.Journal.SaveSnapshotAsync(VirtualIpStreams.AddressAssignments.ToSnapshot(
+            new FollowedState<AddressAssignments.State>(source, 4, 0, SampleNode.Places), state.Ordering, state.Hlc), s_none);
+        var moved = new AssignmentEvent.AddressNodesChanged([new NodeName("node-x")], [], [new NodeName("node-c")]);
         using var payload = JsonDocument.Parse(ClusterEvents.Catalog.Encode(moved));
         await sample.Node.HappenAsync(ClusterObserver.Id(source), "-", 62_000, new ClusterEventObserved(
             source, 5, ClusterEvents.Catalog.ManifestOf(moved), state.Hlc, payload.RootElement.Clone(), moved.Describe()));

@@ -58,6 +58,6 @@ public sealed class AuditModeTests
         Assert.Equal((isAudited, isProblem), (audited, problem is not null));
     }
 
-    private PolicyOutcome WouldBe(string source) => new PolicyJudge(_cluster.State).Judge(_cluster.Policies.Audited().Pods[Db], PolicyDirection.Ingress,
+    private PolicyOutcome WouldBe(string source) => new PolicyEvaluator(_cluster.State).Evaluate(_cluster.Policies.Audited().Pods[Db], PolicyDirection.Ingress,
         new ConnectionTuple(IpAddress.Parse(source), IpAddress.Parse("10.244.0.6"), PortRange.Tcp, 80)).Outcome;
 }

@@ -144,13 +144,13 @@ public sealed class NodeServicesTests
         var first = IpAddress.Parse("10.0.0.1");
         ImmutableArray<EndpointDefinition> many =
         [
-            .. Enumerable.Range(0, ServiceFrontend.MostEndpoints).Select(i => new EndpointDefinition(first.Plus((UInt128)i), EndpointTraits.IsReady)),
+            .. Enumerable.Range(0, ServiceFrontend.MaxEndpoints).Select(i => new EndpointDefinition(first.Plus((UInt128)i), EndpointTraits.IsReady)),
             new EndpointDefinition(IpAddress.Parse("10.244.1.5"), EndpointTraits.IsReady | EndpointTraits.IsHere),
         ];
         _services.SetSlice("shop", "web-4", new SliceDefinition("web", false, [new PortDefinition("http", PortRange.Tcp, 8080)], many));
         Settle();
         var endpoints = Assert.Single(_state.Frontends).Endpoints;
-        Assert.Equal(ServiceFrontend.MostEndpoints, endpoints.Length);
+        Assert.Equal(ServiceFrontend.MaxEndpoints, endpoints.Length);
         Assert.Equal("10.244.1.5:8080 local", $"{endpoints[^1]}");
         Assert.Equal("its number of endpoints is 10001: only 10000 serve; divide the Service", $"{_services.Problems["shop/web"].Single()}");
     }

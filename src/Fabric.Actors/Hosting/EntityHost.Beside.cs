@@ -19,7 +19,7 @@ public sealed partial class EntityHost
     /// <param name="options">Null: the same writer and limits as this host.</param>
     public EntityHost StartBeside(string place, EventCatalog catalog, HostOptions? options = null)
     {
-        var host = new EntityHost(_first, place, options ?? Options, catalog, Clock, Time, new BesideObserver(Observer));
+        var host = new EntityHost(_first, place, options ?? Options, catalog, Clock, Time, new SecondaryHostObserver(Observer));
         _first._beside.Add(host);
         return host;
     }

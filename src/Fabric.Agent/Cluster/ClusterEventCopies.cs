@@ -13,7 +13,7 @@ namespace Fabric.Agent.Cluster;
 /// </remarks>
 public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog log)
 {
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
     public async Task CopyAsync(EventEnvelope envelope)
     {
@@ -23,7 +23,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog
         var copy = new ClusterEventObserved(
             envelope.Stream, envelope.SequenceNr, envelope.Manifest, envelope.Hlc, payload.RootElement.Clone(),
             envelope.Event!.Describe());
-        var context = new AskContext(envelope.Correlation, AskWithin, envelope.Causation, envelope.ObjectRef);
+        var context = new AskContext(envelope.Correlation, AskTimeout, envelope.Causation, envelope.ObjectRef);
         var answer = await host.AskAsync(ClusterObserver.Id(envelope.Stream), new ClusterObserver.Observe(copy), context);
         if (answer is AskResult.Unavailable unavailable)
             log.Warn($"{envelope.Stream} #{envelope.SequenceNr} is acted on without a copy in the journal: {unavailable.Reason}");

@@ -78,7 +78,7 @@ public sealed class ClusterLink(
         (_members?.State?.Members.Values ?? []).Where(m => m.State is MemberState.Unreachable or MemberState.Down).Select(m => m.Node);
 
     /// <summary>The cluster as this node knows it. Call it on the event loop; it never asks the store.</summary>
-    public ClusterFacts Read() => new(
+    public ClusterStatus Read() => new(
         node.Options.ClusterStore.ToString(),
         StoreFault is null,
         _contact.LastAt,
@@ -126,14 +126,14 @@ public sealed class ClusterLink(
     }
 
     /// <summary>Without the store, the journal says what was final when the node last knew.</summary>
-    private UpgradeFacts Upgrade()
+    private UpgradeStatus Upgrade()
     {
         var (members, newest, after) = (_members?.State, node.Streams.Catalog.Level, node.Options.FinalizeAfter);
         var final = Math.Max(here.Fold.Journal.Level, members?.EventLevel ?? 0);
         if (final >= newest)
-            return new UpgradeFacts(final, IsFinal: true, [], after, null);
+            return new UpgradeStatus(final, IsFinal: true, [], after, null);
         ImmutableArray<string> lagging = [.. members?.LaggingBehind(newest) ?? []];
-        return new UpgradeFacts(final, IsFinal: false, lagging, after, lagging.IsEmpty ? members?.ReadByAll?.Since + after : null)
+        return new UpgradeStatus(final, IsFinal: false, lagging, after, lagging.IsEmpty ? members?.ReadByAll?.Since + after : null)
         {
             IsNewCluster = members is { IsNew: true } && members.ReadByAll?.Level == newest,
         };
@@ -183,7 +183,7 @@ public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> R
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record NodeInCluster(
-    EntityHost Host, NodeFold Fold, StoreContact Contact, ClusterStanding Standing, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
+    EntityHost Host, NodeFold Fold, StoreContact Contact, MembershipStatus Standing, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>
@@ -192,14 +192,14 @@ public sealed record NodeInCluster(
 /// <param name="IsSingleton">Whether this node certainly runs them.</param>
 /// <param name="Stalls">Why this version can't read some streams further.</param>
 /// <param name="Conditions">Other faults that keep no pod from being attached.</param>
-public sealed record ClusterFacts(
+public sealed record ClusterStatus(
     string Store, bool Reachable, DateTimeOffset? LastContact, NodeName? Singleton, bool IsSingleton, ImmutableArray<MemberView> Members,
     ImmutableArray<ClusterCidrUse> ClusterCidrs, ImmutableArray<string> Stalls, ImmutableArray<string> Conditions)
 {
     /// <summary>The virtual networks, in the order of their names.</summary>
     public ImmutableArray<VirtualNetworks.Network> Networks { get; init; } = [];
 
-    public UpgradeFacts? Upgrade { get; init; }
+    public UpgradeStatus? Upgrade { get; init; }
 }
 
 /// <summary>How far the cluster's upgrade to this agent's release is.</summary>
@@ -208,7 +208,7 @@ public sealed record ClusterFacts(
 /// <param name="Lagging">The nodes that keep it from becoming final, each with the reason.</param>
 /// <param name="FinalAfter">How long all nodes must have run the release for that; null: only an operator makes it final.</param>
 /// <param name="FinalAt">When that is, if no node lags.</param>
-public sealed record UpgradeFacts(int Format, bool IsFinal, ImmutableArray<string> Lagging, TimeSpan? FinalAfter, DateTimeOffset? FinalAt)
+public sealed record UpgradeStatus(int Format, bool IsFinal, ImmutableArray<string> Lagging, TimeSpan? FinalAfter, DateTimeOffset? FinalAt)
 {
     /// <summary>No member has ever been of a release with an earlier format.</summary>
     public bool IsNewCluster { get; init; }

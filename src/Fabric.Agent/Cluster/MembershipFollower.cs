@@ -6,7 +6,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Follows the cluster's membership, and tells this node's parts what it says of this node.</summary>
 /// <remarks>All of its events are copied, so each node can tell what became of a member, also without the store.</remarks>
-public sealed class MembershipFollower(NodeParameters node, ClusterStanding standing, NodePart part, JournalLevel level)
+public sealed class MembershipFollower(NodeParameters node, MembershipStatus standing, NodePart part, JournalLevel level)
     : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), FollowedStreams.Membership)
 {
     protected override string? SubjectOf(IEvent e) =>

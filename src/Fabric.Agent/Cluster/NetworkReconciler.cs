@@ -27,11 +27,11 @@ public sealed class NetworkReconciler(
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
     /// <summary>How long an ADD waits for the cluster store.</summary>
-    private static readonly TimeSpan StoreWithin = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(8);
 
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan FoldsWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FoldsTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<NetworkName, long> _idleSince = [];
     private readonly Dictionary<NetworkName, int> _uses = [];
@@ -122,7 +122,7 @@ public sealed class NetworkReconciler(
     /// </summary>
     private async Task WhenFoldedAsync(CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(FoldsWithin, time);
+        using var late = new CancellationTokenSource(FoldsTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
@@ -210,7 +210,7 @@ public sealed class NetworkReconciler(
         _settled.Add(network);
         var join = new NodeNetworks.Command.Join(network, taken.Vni, taken.Subnets, taken.Blocks,
             IsConfirmed: fold.State.DoubtfulNetworks.Contains(network), Uplink: UplinkOf?.Invoke(taken.Vni), IsRouted: taken.IsRouted);
-        var context = new AskContext(correlation, AskWithin, _known?.CauseOf(network.Value), pod);
+        var context = new AskContext(correlation, AskTimeout, _known?.CauseOf(network.Value), pod);
         if (await host.AskAsync(NodeNetworks.Id(node.Options.NodeName), join, context) is not AskResult.Replied and var refused)
             return refused;
         foreach (var block in taken.Blocks)
@@ -231,7 +231,7 @@ public sealed class NetworkReconciler(
     {
         if (_cluster is not { } cluster)
             return new AskResult.Unavailable("the cluster store has not been reached since the agent's start");
-        using var late = new CancellationTokenSource(StoreWithin, time);
+        using var late = new CancellationTokenSource(StoreTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
@@ -239,7 +239,7 @@ public sealed class NetworkReconciler(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return new AskResult.Unavailable($"the cluster store did not answer within {StoreWithin.TotalSeconds:0} s");
+            return new AskResult.Unavailable($"the cluster store did not answer within {StoreTimeout.TotalSeconds:0} s");
         }
     }
 
@@ -277,7 +277,7 @@ public sealed class NetworkReconciler(
 
     private async Task<bool> AskAsync(PersistenceId to, ICommand command)
     {
-        var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskWithin));
+        var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout));
         Report(answer);
         return answer is AskResult.Replied;
     }

@@ -13,11 +13,11 @@ namespace Fabric.Agent.Cluster;
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class PodCidrReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, ClusterStanding standing, NetworkReconciler networks, AgentLog log)
+    NodeParameters node, NodeFold fold, IEntityHost host, MembershipStatus standing, NetworkReconciler networks, AgentLog log)
 {
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan LeaveWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(2);
 
     private (ImmutableArray<Cidr> Cidrs, CorrelationId Correlation, Causation? Cause)? _adopting;
     private ImmutableArray<Cidr>? _clusterCidrs;
@@ -42,7 +42,7 @@ public sealed class PodCidrReconciler(
             host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.PodCidrsAdopted(cidrs)), correlation, cause);
             ReportStranded(cidrs, correlation, cause);
         }
-        var context = new AskContext(correlation, AskWithin, cause);
+        var context = new AskContext(correlation, AskTimeout, cause);
         foreach (var cidr in cidrs)
             Report(await host.AskAsync(AddressPool.Id(node.Network, cidr.IsV6), new AddressPool.Command.Open(cidr), context));
         Report(await host.AskAsync(
@@ -92,7 +92,7 @@ public sealed class PodCidrReconciler(
         {
             // The pool decides: an ADD that is under way holds an address, or finds the pool closed.
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
-                    new AskContext(CorrelationId.None, LeaveWithin)) is not AskResult.Replied and var answer)
+                    new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var answer)
             {
                 log.Warn($"the node keeps its pod CIDR: {answer}");
                 return false;

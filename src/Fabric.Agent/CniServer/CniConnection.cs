@@ -12,12 +12,12 @@ namespace Fabric.Agent.CniServer;
 public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor, IDisposable
 {
     /// <summary>The binary sends its request at once.</summary>
-    private static readonly TimeSpan RequestWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The binary ends a plugin that runs longer than a minute.</summary>
-    private static readonly TimeSpan ExecWithin = TimeSpan.FromSeconds(70);
+    private static readonly TimeSpan ExecTimeout = TimeSpan.FromSeconds(70);
 
-    private static readonly TimeSpan SendWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
 
     /// <returns>Null if the peer closed the connection without a request, or speaks another version, which it is told.</returns>
     /// <exception cref="CniPeerException">The peer broke the protocol or stalled.</exception>
@@ -26,7 +26,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         SafeFileHandle? descriptor = null;
         try
         {
-            using var deadline = new CancellationTokenSource(RequestWithin, time);
+            using var deadline = new CancellationTokenSource(RequestTimeout, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
             var header = new byte[CniProtocol.HeaderLength];
             var first = await UnixPeer.ReceiveAsync(peer, header, either.Token);
@@ -51,7 +51,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CniPeerException($"the peer sent no complete request within {RequestWithin.TotalSeconds:0} s");
+            throw new CniPeerException($"the peer sent no complete request within {RequestTimeout.TotalSeconds:0} s");
         }
         finally
         {
@@ -65,7 +65,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
     public async Task<CniExecResultFrame> ExecuteAsync(CniExecFrame round, CancellationToken cancellationToken)
     {
         await SendBytesAsync(round.Encode(), cancellationToken);
-        using var deadline = new CancellationTokenSource(ExecWithin, time);
+        using var deadline = new CancellationTokenSource(ExecTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
@@ -83,7 +83,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CniPeerException($"plugin {round.Plugin} gave no result within {ExecWithin.TotalSeconds:0} s");
+            throw new CniPeerException($"plugin {round.Plugin} gave no result within {ExecTimeout.TotalSeconds:0} s");
         }
     }
 
@@ -130,7 +130,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
 
     private async Task SendBytesAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(SendWithin, time);
+        using var deadline = new CancellationTokenSource(SendTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
@@ -143,7 +143,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CniPeerException($"the peer did not read its answer within {SendWithin.TotalSeconds:0} s");
+            throw new CniPeerException($"the peer did not read its answer within {SendTimeout.TotalSeconds:0} s");
         }
     }
 }

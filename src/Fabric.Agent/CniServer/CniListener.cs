@@ -17,7 +17,7 @@ public sealed class CniListener(
     ICniObserver observer)
 {
     /// <summary>Calls in flight; one more is answered with error 11 at once.</summary>
-    public const int MostInFlight = 256;
+    public const int MaxInFlight = 256;
 
     /// <summary>Receives the outcomes of pods' calls; null where nobody needs them.</summary>
     public IPodCallObserver? Pods { get; init; }
@@ -25,7 +25,7 @@ public sealed class CniListener(
     /// <summary>The readers for other plugins' configurations.</summary>
     public IEnumerable<ConfigurationReader> Readers { get; init; } = [];
 
-    private readonly SemaphoreSlim _slots = new(MostInFlight, MostInFlight);
+    private readonly SemaphoreSlim _slots = new(MaxInFlight, MaxInFlight);
 
     /// <summary>Accepts until cancelled; then the socket is closed, and calls under way end with their connections.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -118,7 +118,7 @@ public sealed class CniListener(
     private static CniError? RefusalOf(CniCall call, CniRequest request, bool hasSlot)
     {
         if (!hasSlot)
-            return CniErrors.TryAgainLater($"{MostInFlight} calls are under way", request.Correlation);
+            return CniErrors.TryAgainLater($"{MaxInFlight} calls are under way", request.Correlation);
         if (call.SandboxFault is { } fault && request.Command is (CniCommand.Add or CniCommand.Check))
             return CniErrors.InvalidEnvironment(fault, request.Correlation);
         return call.Sandbox is { Namespace.IsOwn: true } && request.Command != CniCommand.Del

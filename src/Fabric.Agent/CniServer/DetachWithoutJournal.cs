@@ -16,9 +16,9 @@ namespace Fabric.Agent.CniServer;
 public sealed class DetachWithoutJournal(
     NodeFold fold, Reconciler reconciler, IKernel kernel, Sandboxes sandboxes, IEntityHost host, JournalHealth journal, TimeProvider time, AgentLog log)
 {
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan RemoveWithin = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan RemoveTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan CatchUpInterval = TimeSpan.FromSeconds(2);
 
@@ -40,7 +40,7 @@ public sealed class DetachWithoutJournal(
             return;
         _pending[attachment] = correlation;
         reconciler.DetachEarly(attachment, correlation);
-        using var deadline = new CancellationTokenSource(reconciler.IsInStep ? RemoveWithin : OvsOutageTimeout.Within, time);
+        using var deadline = new CancellationTokenSource(reconciler.IsInStep ? RemoveTimeout : OvsOutageTimeout.Within, time);
         await reconciler.WhenGoneAsync(attachment, deadline.Token);
         using var sandbox = sandboxes.Borrow(attachment, port.Request!.Sandbox);
         await kernel.DetachAsync(port.Request, sandbox, cancellationToken);
@@ -66,7 +66,7 @@ public sealed class DetachWithoutJournal(
         {
             var answer = await host.AskAsync(Port.Id(attachment),
                 new Port.Command.Detach(attachment, "CNI DEL, carried out while the journal could not be written"),
-                new AskContext(correlation, AskWithin));
+                new AskContext(correlation, AskTimeout));
             if (answer is not AskResult.Replied)
                 return;
             _pending.Remove(attachment);

@@ -77,12 +77,12 @@ internal static class RuntimeConfigReader
         {
             if (CniJson.Member(json, name) is not { } member)
                 return 0;
-            return member.ValueKind == JsonValueKind.Number && member.TryGetInt64(out var bits) && (bits == 0 || bits >= least && bits <= MostBits)
+            return member.ValueKind == JsonValueKind.Number && member.TryGetInt64(out var bits) && (bits == 0 || bits >= least && bits <= MaxBits)
                 ? bits
-                : throw CniJson.Wrong(Place + name, member, FormattableString.Invariant($"0, or a number of bits from {least} to {MostBits}"));
+                : throw CniJson.Wrong(Place + name, member, FormattableString.Invariant($"0, or a number of bits from {least} to {MaxBits}"));
         }
     }
 
     /// <summary>Open vSwitch's meters count kilobits in 32 bits (OpenFlow 1.5.1, 7.3.4.5).</summary>
-    private const long MostBits = 4_000_000_000_000;
+    private const long MaxBits = 4_000_000_000_000;
 }

@@ -60,7 +60,7 @@ public sealed class MetricsServer(
 
     private async Task<byte[]> ScrapeAsync(CancellationToken cancellationToken)
     {
-        var facts = await TryReadAsync(() => reader.ReadAsync(cancellationToken).WaitAsync(LoopDeadline, time, cancellationToken));
+        var status = await TryReadAsync(() => reader.ReadAsync(cancellationToken).WaitAsync(LoopDeadline, time, cancellationToken));
         var horizon = await TryReadAsync(async () => await journal.ReadHorizonAsync(cancellationToken));
         await _scraping.WaitAsync(cancellationToken);
         try
@@ -68,12 +68,12 @@ public sealed class MetricsServer(
             using var process = Process.GetCurrentProcess();
             metrics.Set("process_resident_memory_bytes", "Resident memory size in bytes.", process.WorkingSet64);
             metrics.Set("process_start_time_seconds", "Start time of the process since the Unix epoch in seconds.", _startSeconds ??= StartOf(process));
-            metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", facts?.Readiness.IsReady == true);
-            metrics.Set("fabric_event_loop_responding", "1 if the event loop answered this scrape; if 0, gauges have earlier values.", facts is not null);
+            metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", status?.Readiness.IsReady == true);
+            metrics.Set("fabric_event_loop_responding", "1 if the event loop answered this scrape; if 0, gauges have earlier values.", status is not null);
             if (horizon is not null)
                 metrics.Set("fabric_journal_size_bytes", "The journal's size on disk.", horizon.SizeBytes);
-            if (facts is not null)
-                await Task.WhenAll(sources.Select(source => CollectAsync(source, facts)));
+            if (status is not null)
+                await Task.WhenAll(sources.Select(source => CollectAsync(source, status)));
             return await metrics.ExportAsync(cancellationToken);
         }
         finally
@@ -98,12 +98,12 @@ public sealed class MetricsServer(
         }
     }
 
-    private async Task CollectAsync(IMetricSource source, NodeFacts facts)
+    private async Task CollectAsync(IMetricSource source, AgentStatus status)
     {
         using var deadline = new CancellationTokenSource(LoopDeadline, time);
         try
         {
-            await source.CollectAsync(metrics, facts, deadline.Token);
+            await source.CollectAsync(metrics, status, deadline.Token);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {

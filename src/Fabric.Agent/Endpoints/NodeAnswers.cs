@@ -10,58 +10,58 @@ namespace Fabric.Agent.Endpoints;
 /// <summary>The admin socket's answers, from facts alone.</summary>
 public static class NodeAnswers
 {
-    public static StatusAnswer Status(NodeFacts facts, JournalAnswer journal)
+    public static StatusAnswer Status(AgentStatus status, JournalAnswer journal)
     {
-        var (identity, state) = (facts.Identity, facts.State);
+        var (identity, state) = (status.Identity, status.State);
         return new StatusAnswer(
-            facts.At, identity.Node, identity.Uid, identity.Incarnation, identity.Version,
-            Math.Round((facts.At - identity.StartedAt).TotalSeconds, 3),
-            facts.Readiness.IsReady
+            status.At, identity.Node, identity.Uid, identity.Incarnation, identity.Version,
+            Math.Round((status.At - identity.StartedAt).TotalSeconds, 3),
+            status.Readiness.IsReady
                 ? ReadinessAnswer.Yes
-                : new ReadinessAnswer(false, facts.Readiness.Code, [facts.Readiness.Reason]),
-            Conditions(facts),
+                : new ReadinessAnswer(false, status.Readiness.Code, [status.Readiness.Reason]),
+            Conditions(status),
             state.Bridge.Configured is { } b
                 ? new BridgeAnswer(b.Bridge, b.DatapathType, Names.Of(b.Overlay), b.OverlayPort, b.Vni, b.MtuBytes, b.PipelineVersion)
                 : null,
             state.PodCidrs,
             // The gateway has address 1 of the block (docs/architecture.md, node identity).
             [.. state.PodCidrs.Select(c => c.At(1))],
-            new SwitchAnswer(facts.SwitchConnected, facts.SwitchVersion, facts.SwitchInStep),
+            new SwitchAnswer(status.SwitchConnected, status.SwitchVersion, status.SwitchInStep),
             journal,
             state.Ports.Values.CountBy(p => Names.Of(p.Stage)).ToImmutableSortedDictionary(StringComparer.Ordinal),
             state.Tunnels.Count,
-            facts.Programmed.Length,
-            facts.ReconciledOrdering,
+            status.Programmed.Length,
+            status.ReconciledOrdering,
             state.Ordering,
-            facts.MailboxDepth,
-            facts.ActorsAlive,
-            Cluster(facts.Cluster),
-            facts.ActorRestarts,
-            [.. facts.ActorsStopped.Select(a => a.StoppedBecause!)],
-            facts.Remoting is { } remoting
+            status.MailboxDepth,
+            status.ActorsAlive,
+            Cluster(status.Cluster),
+            status.ActorRestarts,
+            [.. status.ActorsStopped.Select(a => a.StoppedBecause!)],
+            status.Remoting is { } remoting
                 ? new RemotingAnswer($"{remoting.Address}", remoting.IsUp, remoting.Seat, remoting.Members.Length,
                     [.. remoting.Members.Where(m => !m.IsReachable).Select(m => m.Node)])
                 : null,
-            facts.Cluster?.Upgrade is { } upgrade
+            status.Cluster?.Upgrade is { } upgrade
                 ? new UpgradeAnswer(upgrade.Format, upgrade.IsFinal, upgrade.Lagging, upgrade.FinalAfter?.TotalSeconds, upgrade.FinalAt, upgrade.IsNewCluster)
                 : null);
     }
 
-    public static ActorsAnswer Actors(NodeFacts facts) => new(facts.At, facts.Identity.Node,
+    public static ActorsAnswer Actors(AgentStatus status) => new(status.At, status.Identity.Node,
     [
-        .. facts.Actors.Select(a => new ActorEntry(a.Path, a.StoppedBecause is not null ? "stopped" : a.IsAlive ? "alive" : "starting",
+        .. status.Actors.Select(a => new ActorEntry(a.Path, a.StoppedBecause is not null ? "stopped" : a.IsAlive ? "alive" : "starting",
             a.Id, a.SequenceNr, a.MailboxDepth, a.Restarts, a.LastFailure is { } f ? new ActorFailure(f.At, f.Reason) : null, a.StoppedBecause)),
     ]);
 
-    public static MembersAnswer Members(NodeFacts facts) => new(facts.At, facts.Identity.Node, Cluster(facts.Cluster),
+    public static MembersAnswer Members(AgentStatus status) => new(status.At, status.Identity.Node, Cluster(status.Cluster),
     [
-        .. (facts.Cluster is { } cluster ? PeerAnswers.Members(cluster.Members, cluster.Singleton) : [])
-            .Select(m => m.IsFormer ? m : m with { Agent = Agent(m.Node, facts.Remoting) }),
+        .. (status.Cluster is { } cluster ? PeerAnswers.Members(cluster.Members, cluster.Singleton) : [])
+            .Select(m => m.IsFormer ? m : m with { Agent = Agent(m.Node, status.Remoting) }),
     ]);
 
-    public static NetworksAnswer Networks(NodeFacts facts) => new(facts.At, facts.Identity.Node, Cluster(facts.Cluster),
+    public static NetworksAnswer Networks(AgentStatus status) => new(status.At, status.Identity.Node, Cluster(status.Cluster),
     [
-        .. (facts.Cluster?.Networks ?? []).Select(n => new NetworkEntry(n.Name, n.Vni,
+        .. (status.Cluster?.Networks ?? []).Select(n => new NetworkEntry(n.Name, n.Vni,
             [
                 .. n.Subnets.Select(s => new SubnetEntry(s.Cidr, s.Gateway, s.Excluded, s.BlockPrefixLength,
                     n.Holdings.Values.Sum(h => h.Blocks.Count(b => s.Cidr.Contains(b))),
@@ -74,36 +74,36 @@ public static class NodeAnswers
 
     /// <param name="network">A virtual network that the node is in; null for the default one.</param>
     public static MeshAnswer Mesh(
-        NodeFacts facts, IReadOnlyDictionary<NodeName, DateTimeOffset> since, NetworkEvent.NetworkJoined? network = null)
+        AgentStatus status, IReadOnlyDictionary<NodeName, DateTimeOffset> since, NetworkEvent.NetworkJoined? network = null)
     {
-        var mesh = PeerAnswers.Mesh(facts.Now, facts.Cluster?.Members ?? [], since, network,
-            peer => facts.Paths.TryGetValue(peer, out var path) ? path.State ?? "starting" : null);
-        return mesh with { Peers = [.. mesh.Peers.Select(peer => facts.PeerDetails.Aggregate(peer, (entry, add) => add(entry)))] };
+        var mesh = PeerAnswers.Mesh(status.Now, status.Cluster?.Members ?? [], since, network,
+            peer => status.Paths.TryGetValue(peer, out var path) ? path.State ?? "starting" : null);
+        return mesh with { Peers = [.. mesh.Peers.Select(peer => status.PeerDetails.Aggregate(peer, (entry, add) => add(entry)))] };
     }
 
-    private static ImmutableArray<string> Conditions(NodeFacts facts)
+    private static ImmutableArray<string> Conditions(AgentStatus status)
     {
         var conditions = ImmutableArray.CreateBuilder<string>();
-        conditions.AddRange(facts.Cluster?.Stalls ?? []);
-        conditions.AddRange(facts.Cluster?.Conditions ?? []);
-        if (facts.Remoting?.Fault is { } alone)
+        conditions.AddRange(status.Cluster?.Stalls ?? []);
+        conditions.AddRange(status.Cluster?.Conditions ?? []);
+        if (status.Remoting?.Fault is { } alone)
             conditions.Add($"the other agents: {alone}");
-        if (facts.UnderlayFault is { } fault)
+        if (status.UnderlayFault is { } fault)
             conditions.Add($"the underlay: {fault}");
-        if (PeersOfOtherFamily(facts.State) is { Length: > 0 } peers)
+        if (PeersOfOtherFamily(status.State) is { Length: > 0 } peers)
         {
             conditions.Add($"there is no tunnel to {string.Join(", ", peers.Take(10))}{(peers.Length > 10 ? " …" : "")}: no underlay address of theirs is of an "
                 + "IP family that this node's tunnel port carries (GRE on the kernel datapath carries one, IPv4 if there is one); set --underlay-address");
         }
-        conditions.AddRange(facts.Refusals.Take(10).Select(refusal => refusal.ToString()));
-        if (facts.Refusals.Length > 10)
-            conditions.Add($"Open vSwitch refused flows of {facts.Refusals.Length - 10} more objects; the agent's log names them");
-        if (facts.Tracker?.Fault is { } full)
+        conditions.AddRange(status.Refusals.Take(10).Select(refusal => refusal.ToString()));
+        if (status.Refusals.Length > 10)
+            conditions.Add($"Open vSwitch refused flows of {status.Refusals.Length - 10} more objects; the agent's log names them");
+        if (status.Tracker?.Fault is { } full)
             conditions.Add(full);
-        if (facts.OthersRoutes is { } others)
+        if (status.OthersRoutes is { } others)
             conditions.Add(others);
-        conditions.AddRange(facts.Conditions);
-        if (facts.State.Stranded is { IsEmpty: false } stranded)
+        conditions.AddRange(status.Conditions);
+        if (status.State.Stranded is { IsEmpty: false } stranded)
         {
             conditions.Add($"{stranded.Length} attachments have addresses of a block that is no longer this node's and are not reached from "
                 + $"other nodes: {string.Join(", ", stranded.Take(10))}{(stranded.Length > 10 ? " …" : "")}; delete their pods");
@@ -115,11 +115,11 @@ public static class NodeAnswers
         ? [.. state.Tunnels.Values.Where(t => !t.Vteps.Any(vtep => own.Any(o => o.IsV6 == vtep.IsV6))).Select(t => t.Peer)]
         : [];
 
-    private static AgentEntry? Agent(NodeName node, RemotingFacts? remoting) =>
+    private static AgentEntry? Agent(NodeName node, RemotingStatus? remoting) =>
         remoting?.Members.FirstOrDefault(m => m.Node == node.Value) is { } seen
             ? new AgentEntry(seen.Status, seen.Seat, seen.IsControl, seen.UnreachableFrom, seen.Since)
             : null;
 
-    public static ClusterAnswer? Cluster(ClusterFacts? c) =>
+    public static ClusterAnswer? Cluster(ClusterStatus? c) =>
         c is null ? null : new ClusterAnswer(c.Store, c.Reachable, c.LastContact, c.Singleton);
 }

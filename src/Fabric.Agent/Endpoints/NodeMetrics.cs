@@ -7,7 +7,7 @@ namespace Fabric.Agent.Endpoints;
 public interface IMetricSource
 {
     /// <summary>Called off the event loop, for one scrape at a time. If it is cancelled, its metrics keep their last values.</summary>
-    Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken);
+    Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken);
 }
 
 /// <summary>The agent's Prometheus registry, and the events that every agent counts. Any thread.</summary>

@@ -15,7 +15,7 @@ public sealed class NodeReader(EventLoop loop, INodeView view, string journalPat
     public ChangeSignal ClusterChanges => view.ClusterChanges;
 
     /// <exception cref="TimeoutException">The event loop does not respond.</exception>
-    public Task<NodeFacts> ReadAsync(CancellationToken cancellationToken) => OnLoopAsync(() => Task.FromResult(view.Read()), cancellationToken);
+    public Task<AgentStatus> ReadAsync(CancellationToken cancellationToken) => OnLoopAsync(() => Task.FromResult(view.Read()), cancellationToken);
 
     /// <exception cref="TimeoutException">The event loop does not respond.</exception>
     public Task<T> OnLoopAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken) =>

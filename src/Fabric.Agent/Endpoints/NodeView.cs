@@ -12,18 +12,19 @@ namespace Fabric.Agent.Endpoints;
 /// <param name="sources">What features have to say.</param>
 /// <param name="remoting">Null if this agent takes no part in the cluster of agents.</param>
 internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
-    Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IFactSource> sources, TimeProvider time, AgentRemoting? remoting = null)
+    Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IStatusSource> sources, TimeProvider time,
+        AgentRemoting? remoting = null)
     : INodeView
 {
-    private readonly IFactSource[] _sources = [.. sources];
+    private readonly IStatusSource[] _sources = [.. sources];
 
     public ChangeSignal ClusterChanges => cluster.Changes;
 
-    public NodeFacts Read() => ReadBriefly() with { Programmed = [.. reconciler.Programmed.All], Actors = host.Entities() };
+    public AgentStatus Read() => ReadBriefly() with { Programmed = [.. reconciler.Programmed.All], Actors = host.Entities() };
 
     /// <summary>Leaves out flows and actors, of which there are thousands.</summary>
-    public NodeFacts ReadBriefly() => _sources.Aggregate(
-        new NodeFacts(time.GetUtcNow(), identity, readiness(), fold.State, ovs.IsConnected, reconciler.IsInStep, ovs.Version, reconciler.ReconciledOrdering,
+    public AgentStatus ReadBriefly() => _sources.Aggregate(
+        new AgentStatus(time.GetUtcNow(), identity, readiness(), fold.State, ovs.IsConnected, reconciler.IsInStep, ovs.Version, reconciler.ReconciledOrdering,
             [], ovs.Paths, [], host.Restarts, cluster.Read())
         {
             UnderlayFault = underlay.Fault,
@@ -31,14 +32,14 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
             OthersRoutes = gateway.OthersRoutes,
             Remoting = remoting?.Read(),
         },
-        (facts, source) => source.AddTo(facts));
+        (status, source) => source.AddTo(status));
 }
 
 /// <summary>Gives the endpoints what they may know of the node.</summary>
 public interface INodeView
 {
     /// <summary>Called on the event loop; copies references only, because the loop waits meanwhile.</summary>
-    NodeFacts Read();
+    AgentStatus Read();
 
     /// <summary>Raised when members, pod CIDRs or the connection to the store may have changed. Any thread.</summary>
     ChangeSignal ClusterChanges { get; }

@@ -13,7 +13,7 @@ namespace Fabric.Agent.Endpoints;
 /// <summary>The metrics for the state of the node and its cluster.</summary>
 public sealed class StateMetrics : IMetricSource
 {
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
     {
         var state = facts.State;
         metrics.Set("fabric_ports", "Pod interfaces by stage.", "stage", CountBy(state.Ports.Values.Select(p => p.Stage), PortStage.Absent));
@@ -40,7 +40,7 @@ public sealed class StateMetrics : IMetricSource
         return Task.CompletedTask;
     }
 
-    private static void Collect(NodeMetrics metrics, ClusterFacts cluster)
+    private static void Collect(NodeMetrics metrics, ClusterStatus cluster)
     {
         metrics.Set("fabric_members", "The cluster's members by state.", "state",
             CountBy(cluster.Members.Where(m => !m.IsFormer).Select(m => m.State), MemberState.Removed));
@@ -53,7 +53,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_cluster_streams_stalled", "Cluster streams with events that this version can't read.", cluster.Stalls.Length);
     }
 
-    private static void Collect(NodeMetrics metrics, RemotingFacts remoting)
+    private static void Collect(NodeMetrics metrics, RemotingStatus remoting)
     {
         var reachable = remoting.Members.Count(m => m.IsReachable);
         metrics.Set("fabric_agents", "The agents of the Akka cluster, as this one sees them: reachable or not.", "state",

@@ -56,19 +56,19 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
 
     private async Task MeshAsync(AdminRequest request)
     {
-        var facts = await reader.ReadAsync(request.Aborted);
-        var networks = facts.State.Networks;
+        var status = await reader.ReadAsync(request.Aborted);
+        var networks = status.State.Networks;
         NetworkEvent.NetworkJoined? network = null;
         if (request["network"] is { } name && (!NetworkName.TryParse(name, null, out var wanted) || !networks.TryGetValue(wanted, out network)))
             throw new AdminException(404, PeerAnswers.NotIn(name, networks.Keys), "network", name, [.. networks.Keys.Select(n => n.Value)]);
-        var since = await _times.TunnelsAsync(facts.State, network?.Network, request.Aborted);
-        await request.WriteAsync(NodeAnswers.Mesh(facts, since, network), AdminJson.Default.MeshAnswer);
+        var since = await _times.TunnelsAsync(status.State, network?.Network, request.Aborted);
+        await request.WriteAsync(NodeAnswers.Mesh(status, since, network), AdminJson.Default.MeshAnswer);
     }
 
     private async Task PortsAsync(AdminRequest request)
     {
-        var facts = await reader.ReadAsync(request.Aborted);
-        var answer = PortAnswers.Ports(facts.Now, await _times.PortsAsync(facts.State, request.Aborted));
+        var status = await reader.ReadAsync(request.Aborted);
+        var answer = PortAnswers.Ports(status.Now, await _times.PortsAsync(status.State, request.Aborted));
         if (request["of"] is { } name)
             answer = answer with { Ports = [.. answer.Ports.Where(p => p.IsCalled(name))] };
         await request.WriteAsync(answer, AdminJson.Default.PortsAnswer);
@@ -76,14 +76,14 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
 
     private async Task IpsAsync(AdminRequest request)
     {
-        var facts = await reader.ReadAsync(request.Aborted);
-        await request.WriteAsync(PortAnswers.Ips(facts.Now, await _times.PortsAsync(facts.State, request.Aborted)), AdminJson.Default.IpsAnswer);
+        var status = await reader.ReadAsync(request.Aborted);
+        await request.WriteAsync(PortAnswers.Ips(status.Now, await _times.PortsAsync(status.State, request.Aborted)), AdminJson.Default.IpsAnswer);
     }
 
     private async Task FlowsAsync(AdminRequest request)
     {
-        var facts = await reader.ReadAsync(request.Aborted);
-        var answer = await FlowAnswers.FlowsAsync(facts.Now, facts.Programmed.Select(f => f.Text.Text), journal, request.Aborted);
+        var status = await reader.ReadAsync(request.Aborted);
+        var answer = await FlowAnswers.FlowsAsync(status.Now, status.Programmed.Select(f => f.Text.Text), journal, request.Aborted);
         await request.WriteAsync(answer, AdminJson.Default.FlowsAnswer);
     }
 }

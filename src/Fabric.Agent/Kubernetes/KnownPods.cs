@@ -11,13 +11,13 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>The pods of this node, from a watch of these pods only.</summary>
 public sealed class KnownPods : IKnownPods
 {
-    private readonly Informer<PodObject, PodNote> _pods;
+    private readonly Informer<PodObject, PodSummary> _pods;
 
     /// <param name="jitter">
     /// Gives a number from 0 to 1: how much longer a pause is, so that the nodes' requests do not come at the same moment.
     /// </param>
     public KnownPods(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double> jitter) =>
-        _pods = new Informer<PodObject, PodNote>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log.Warn, jitter)
+        _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log.Warn, jitter)
         {
             // Each agent's start would have etcd read all pods of the cluster. A pod that is missing here is asked for at its ADD.
             TakesCached = true,
@@ -28,7 +28,7 @@ public sealed class KnownPods : IKnownPods
             },
         };
 
-    public Action<PodNote>? Changed { get; set; }
+    public Action<PodSummary>? Changed { get; set; }
 
     /// <summary>Called on the loop with namespace and name of each pod that is no longer there.</summary>
     public Action<string, string>? Gone { get; set; }
@@ -37,15 +37,15 @@ public sealed class KnownPods : IKnownPods
     public ChangeSignal Synced => _pods.Changed;
 
     /// <summary>All of them; null until the API server has told them.</summary>
-    public IEnumerable<PodNote>? All => _pods.HasSynced ? _pods.Objects.Values : null;
+    public IEnumerable<PodSummary>? All => _pods.HasSynced ? _pods.Objects.Values : null;
 
-    public PodNote? Find(string ns, string name) => _pods.Objects.GetValueOrDefault(new ObjectKey(ns, name));
+    public PodSummary? Find(string ns, string name) => _pods.Objects.GetValueOrDefault(new ObjectKey(ns, name));
 
     public Task RunAsync(CancellationToken cancellationToken) => _pods.RunAsync(cancellationToken);
 
-    private PodNote Note(PodObject pod)
+    private PodSummary Note(PodObject pod)
     {
-        var note = PodNote.Of(pod);
+        var note = PodSummary.Of(pod);
         Changed?.Invoke(note);
         return note;
     }
@@ -55,10 +55,10 @@ public sealed class KnownPods : IKnownPods
 public interface IKnownPods
 {
     /// <summary>Null if the pod has not been reported, or is gone.</summary>
-    PodNote? Find(string ns, string name);
+    PodSummary? Find(string ns, string name);
 
     /// <summary>Called on the loop with each pod that is new or has changed.</summary>
-    Action<PodNote>? Changed { get; set; }
+    Action<PodSummary>? Changed { get; set; }
 
     /// <summary>The pods to watch: those that the scheduler, or a manifest, has put on this node.</summary>
     static ObjectQuery Query(string node) => new(FieldSelector: $"spec.nodeName={node}");
@@ -66,7 +66,7 @@ public interface IKnownPods
 
 /// <summary>What is kept of a Pod. A node has hundreds of pods, and most of each object is not needed here.</summary>
 /// <param name="MirrorOf">For the API's mirror of a static pod: the uid that the kubelet knows the pod by, which is the one in CNI_ARGS.</param>
-public sealed record PodNote(string Namespace, string Name, string Uid, string? MirrorOf, PodAnnotations Annotations)
+public sealed record PodSummary(string Namespace, string Name, string Uid, string? MirrorOf, PodAnnotations Annotations)
 {
     private const string MirrorKey = "kubernetes.io/config.mirror";
 
@@ -82,10 +82,10 @@ public sealed record PodNote(string Namespace, string Name, string Uid, string? 
     /// <summary>What policies see of it; null in tests that need none.</summary>
     public PodInfo? Seen { get; init; }
 
-    public static PodNote Of(PodObject pod)
+    public static PodSummary Of(PodObject pod)
     {
         var (metadata, annotations) = (pod.Metadata, pod.Metadata.Annotations);
-        return new PodNote(metadata.Namespace ?? "", metadata.Name ?? "", metadata.Uid ?? "",
+        return new PodSummary(metadata.Namespace ?? "", metadata.Name ?? "", metadata.Uid ?? "",
             annotations?.GetValueOrDefault(MirrorKey), PodAnnotations.Of(annotations))
         {
             Version = metadata.ResourceVersion ?? "",
@@ -96,7 +96,7 @@ public sealed record PodNote(string Namespace, string Name, string Uid, string? 
     }
 
     /// <summary>What there is to know of a container's pod that the API does not have.</summary>
-    public static PodNote Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
+    public static PodSummary Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
     {
         Seen = new PodInfo(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
     };

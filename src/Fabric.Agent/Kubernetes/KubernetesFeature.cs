@@ -33,7 +33,7 @@ internal static class KubernetesFeature
         {
             var pods = s.GetRequiredService<KnownPods>();
             return new PodsLeftBehind(() => pods.All, s.GetRequiredService<AgentLog>());
-        }).AddFacts<PodsLeftBehind>()
+        }).AddStatus<PodsLeftBehind>()
         .AddPart<KubernetesReports>()
         .AddSingleton(RefusableKind.Of(PodObject.Resource)).AddSingleton(RefusableKind.Of(NetworkObject.Resource))
         .AddPart(s =>

@@ -24,7 +24,7 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
         [
             new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time, log).RunAsync(term),
             new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term),
-            new InterfaceNotes(api, link.Pods, state, time, log).RunAsync(term),
+            new InterfaceStatusWriter(api, link.Pods, state, time, log).RunAsync(term),
         ], cancellationToken);
     }
 }

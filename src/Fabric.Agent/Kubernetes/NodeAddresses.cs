@@ -26,8 +26,8 @@ public static class NodeAddresses
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
         bool hasFallback, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var patience = new CancellationTokenSource(Within, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(hasFallback ? patience.Token : default, cancellationToken);
+        using var timeout = new CancellationTokenSource(Within, time);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(hasFallback ? timeout.Token : default, cancellationToken);
         try
         {
             var found = await api.GetAsync(NodeObject.Resource, null, node.Value, both.Token);

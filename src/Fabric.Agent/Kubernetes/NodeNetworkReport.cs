@@ -9,10 +9,10 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Makes the status of a node's NodeNetwork from what the node knows at one moment. Pure.</summary>
 public static class NodeNetworkReport
 {
-    private const int MostNames = 10;
+    private const int MaxNames = 10;
 
     /// <param name="before">The last status; null at first. Conditions that have not changed keep their times from it.</param>
-    public static NodeNetworkStatus Of(NodeFacts facts, NodeParameters node, NodeNetworkStatus? before)
+    public static NodeNetworkStatus Of(AgentStatus facts, NodeParameters node, NodeNetworkStatus? before)
     {
         ImmutableArray<MemberView> peers =
             [.. (facts.Cluster?.Members ?? []).Where(m => !m.IsFormer && m.Node != node.Options.NodeName)];
@@ -47,7 +47,7 @@ public static class NodeNetworkReport
             PodCIDRs = a.PodCIDRs, Vteps = a.Vteps, FailingPeers = a.FailingPeers, Conditions = a.Conditions, LastUpdated = a.LastUpdated,
         };
 
-    private static FailingPeer? Failure(MemberView peer, NodeFacts facts)
+    private static FailingPeer? Failure(MemberView peer, AgentStatus facts)
     {
         var vtep = peer.UnderlayAddresses.IsDefaultOrEmpty ? null : peer.UnderlayAddresses[0].ToString();
         if (peer.State is MemberState.Unreachable or MemberState.Down)
@@ -57,11 +57,11 @@ public static class NodeNetworkReport
             : null;
     }
 
-    private static ObjectCondition Ready(NodeFacts facts, NodeNetworkStatus? before) => facts.Readiness.IsReady
+    private static ObjectCondition Ready(AgentStatus facts, NodeNetworkStatus? before) => facts.Readiness.IsReady
         ? Condition("Ready", "True", "PodsAttach", "pods are attached", facts.At, before)
         : Condition("Ready", "False", facts.Readiness.IsFull ? "AddressesExhausted" : "NotReady", facts.Readiness.Reason, facts.At, before);
 
-    private static ObjectCondition Store(NodeFacts facts, NodeNetworkStatus? before) => facts.Cluster switch
+    private static ObjectCondition Store(AgentStatus facts, NodeNetworkStatus? before) => facts.Cluster switch
     {
         { Reachable: true, Stalls.IsEmpty: false } stalled =>
             Condition("ClusterStore", "False", "NewerEvents", string.Join("; ", stalled.Stalls), facts.At, before),
@@ -72,7 +72,7 @@ public static class NodeNetworkReport
             lost is null or { Conditions.IsEmpty: true } ? "the cluster's store does not answer" : string.Join("; ", lost.Conditions), facts.At, before),
     };
 
-    private static ObjectCondition[] Agents(NodeFacts facts, NodeNetworkStatus? before)
+    private static ObjectCondition[] Agents(AgentStatus facts, NodeNetworkStatus? before)
     {
         const string Type = "AgentsReachable";
         string[] silent = [.. facts.Remoting?.Members.Where(m => !m.IsReachable).Select(m => m.Node) ?? []];
@@ -80,7 +80,7 @@ public static class NodeNetworkReport
         {
             null => [],
             _ when silent.Length > 0 => [Condition(Type, "False", "Unreachable",
-                $"no answer from {string.Join(", ", silent.Take(MostNames))}{(silent.Length > MostNames ? $" and {silent.Length - MostNames} more" : "")}", facts.At, before)],
+                $"no answer from {string.Join(", ", silent.Take(MaxNames))}{(silent.Length > MaxNames ? $" and {silent.Length - MaxNames} more" : "")}", facts.At, before)],
             { Fault: { } fault } => [Condition(Type, "False", "NotJoined", fault, facts.At, before)],
             { IsUp: true } => [Condition(Type, "True", "Joined", "the agents are one cluster", facts.At, before)],
             { IsHeard: true } => [Condition(Type, "True", "Connected", "this agent is a client of the cluster of agents", facts.At, before)],
@@ -89,10 +89,10 @@ public static class NodeNetworkReport
     }
 
     /// <summary>Named as the conditions of a Node that has not enough memory or disk.</summary>
-    private static ObjectCondition[] Tracker(NodeFacts facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
+    private static ObjectCondition[] Tracker(AgentStatus facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
 
-    private static ObjectCondition[] Refused(NodeFacts facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]
+    private static ObjectCondition[] Refused(AgentStatus facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]
         ? [Condition("FlowsRefused", "True", "Refused", $"{first}{(more.IsEmpty ? "" : $"; and of {more.Length} more objects")}", facts.At, before)]
         : [];
 

@@ -18,7 +18,7 @@ namespace Fabric.Agent.Kubernetes;
 /// </remarks>
 /// <param name="jitter">As in <see cref="OwnNode"/>.</param>
 public sealed class NodeNetworkReporter(
-    IKubernetesApi api, OwnNode own, NodeParameters node, Func<NodeFacts> facts, TimeProvider time, AgentLog log,
+    IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, AgentLog log,
     Func<double>? jitter = null)
 {
     /// <summary>People and programs wait for conditions, so this many changes of their status are written at once.</summary>

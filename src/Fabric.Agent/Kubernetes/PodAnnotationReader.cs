@@ -19,7 +19,7 @@ public sealed class PodAnnotationReader(
     public static TimeSpan AskWithin { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How many pods that were attached without their annotations are remembered. The oldest are forgotten first.</summary>
-    private const int MostUnread = 256;
+    private const int MaxUnread = 256;
 
     private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _unread = [];
     private string? _fault;
@@ -52,7 +52,7 @@ public sealed class PodAnnotationReader(
     public void AttachedUnread(PodRef pod, CniConfiguration configuration)
     {
         _unread.Remove((pod.Namespace, pod.Name));
-        if (_unread.Count == MostUnread)
+        if (_unread.Count == MaxUnread)
             _unread.RemoveAt(0);
         _unread.Add((pod.Namespace, pod.Name), (pod, configuration));
         // The watch may have reported the pod while it was being attached.
@@ -66,7 +66,7 @@ public sealed class PodAnnotationReader(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            var found = PodNote.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, either.Token));
+            var found = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, either.Token));
             _fault = null;
             // With another uid, the pod of this ADD is gone, and the annotations are its successor's.
             return found.IsFor(pod) ? found.Annotations : PodAnnotations.None;
@@ -94,7 +94,7 @@ public sealed class PodAnnotationReader(
         return PodAnnotations.Unread;
     }
 
-    private void Heard(PodNote note)
+    private void Heard(PodSummary note)
     {
         var key = (note.Namespace, note.Name);
         if (_unread.Count == 0 || !_unread.TryGetValue(key, out var attached))

@@ -16,7 +16,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     public const string Component = "fabric-node";
 
     /// <summary>The API's limit for a note.</summary>
-    private const int MostCharacters = 1024;
+    private const int MaxCharacters = 1024;
 
     private readonly Backoff _interval = new(TimeSpan.FromSeconds(30), TimeSpan.FromMinutes(10));
 
@@ -48,7 +48,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     {
         Count++;
         LastAt = at;
-        Message = message.Length <= MostCharacters ? message : message[..(MostCharacters - 1)] + "…";
+        Message = message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…";
     }
 
     /// <summary>Continues an existing object, made by an earlier agent or by a request of unknown outcome.</summary>

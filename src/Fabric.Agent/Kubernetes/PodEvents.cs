@@ -17,9 +17,9 @@ namespace Fabric.Agent.Kubernetes;
 public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, NodeMetrics? metrics) : IPodCallObserver
 {
     /// <summary>Events kept for the API server, written or not.</summary>
-    public const int MostSeries = 512;
+    public const int MaxSeries = 512;
 
-    private const int MostQueued = 512;
+    private const int MaxQueued = 512;
 
     public const string AnnotationsIgnored = "FabricAnnotationsIgnored";
 
@@ -29,10 +29,10 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     private static readonly TimeSpan Memory = TimeSpan.FromHours(1);
 
     private readonly Channel<PodCall> _calls = Channel.CreateBounded<PodCall>(
-        new BoundedChannelOptions(MostQueued) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true },
+        new BoundedChannelOptions(MaxQueued) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true },
         dropped => Dropped(metrics, dropped));
 
-    private readonly PodTroubles _troubles = new();
+    private readonly PodFailures _troubles = new();
     private readonly OrderedDictionary<(PodRef Pod, string Reason), PodEventSeries> _series = [];
     private readonly PodEventWriter _writer = new(api, node, time);
     private readonly AsyncSignal _wake = new();
@@ -54,7 +54,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         var key = (pod, reason);
         if (!_series.Remove(key, out var series))
             series = new PodEventSeries(pod, reason, time.GetUtcNow());
-        if (_series.Count == MostSeries)
+        if (_series.Count == MaxSeries)
         {
             if (!_series.GetAt(0).Value.IsWritten)
                 metrics?.PodEventDropped();

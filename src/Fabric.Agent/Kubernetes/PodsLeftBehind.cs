@@ -12,9 +12,9 @@ namespace Fabric.Agent.Kubernetes;
 /// moment after it was detached. Lives on the event loop.
 /// </remarks>
 /// <param name="pods">Those of this node; null until the API server has told them.</param>
-public sealed class PodsLeftBehind(Func<IEnumerable<PodNote>?> pods, AgentLog log) : IAgentPart, IFactSource
+public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog log) : IAgentPart, IStatusSource
 {
-    private ImmutableArray<PodNote> _found;
+    private ImmutableArray<PodSummary> _found;
     private bool _hasBegun;
 
     /// <summary>Until it runs, the state may lack attachments.</summary>
@@ -24,10 +24,10 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodNote>?> pods, AgentLog lo
         return Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken);
     }
 
-    public NodeFacts AddTo(NodeFacts facts) =>
-        _hasBegun && Sentence(Names(facts.State.Ports.Values.Select(p => p.Request?.Pod).OfType<PodRef>())) is { } message
-            ? facts.WithConditions(message).WithObjectCondition(new("PodsLeftBehind", true, "NotAttached", message))
-            : facts;
+    public AgentStatus AddTo(AgentStatus status) =>
+        _hasBegun && Sentence(Names(status.State.Ports.Values.Select(p => p.Request?.Pod).OfType<PodRef>())) is { } message
+            ? status.WithConditions(message).WithObjectCondition(new("PodsLeftBehind", true, "NotAttached", message))
+            : status;
 
     /// <summary>Those that nobody has deleted yet, as NAMESPACE/NAME.</summary>
     /// <param name="attached">The pods that the agent has attached, all of them: it must have recovered.</param>

@@ -25,24 +25,24 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(5);
 
     /// <summary>An agent joins within seconds, unless another one's death has to be noticed first.</summary>
-    private static readonly TimeSpan JoinsWithin = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan JoinsTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>
     /// All members must have seen that one leaves: up to 8 s with 20 of them. They can't while a dead one is not judged. systemd and Kubernetes end the
     /// agent after 30 s, and it has more to do than this.
     /// </summary>
-    private static readonly TimeSpan LeavesWithin = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeavesTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>An agent that can't go on does not wait for the others.</summary>
-    private static readonly TimeSpan EndsWithin = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan EndsTimeout = TimeSpan.FromMilliseconds(700);
 
     /// <summary>After that an agent that has not joined since its start is on its own, as others are that have lost the rest.</summary>
-    private static readonly TimeSpan MeetsWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MeetsTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>One that has lost the others comes back in a new actor system, if it can.</summary>
-    private static readonly TimeSpan ReturnsWithin = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ReturnsTimeout = TimeSpan.FromSeconds(15);
 
-    private const int MostNames = 10;
+    private const int MaxNames = 10;
 
     private readonly Contact _contact = new(time);
     private readonly AssociationLog _associations = new(text => log.Info($"remoting: {text}"), time);
@@ -50,12 +50,12 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private volatile string? _trouble;
 
     /// <summary>Whether no other agent is reached, or few of many: nobody will answer.</summary>
-    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsWithin);
+    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsTimeout);
 
-    public RemotingFacts Read()
+    public RemotingStatus Read()
     {
         var cluster = _cluster;
-        return new RemotingFacts(address, cluster?.Status.Seat, cluster?.Status.IsUp == true, Fault(cluster), cluster?.Members ?? [])
+        return new RemotingStatus(address, cluster?.Status.Seat, cluster?.Status.IsUp == true, Fault(cluster), cluster?.Members ?? [])
         {
             IsHeard = _cluster?.IsHeard == true,
             Refusals = _cluster?.Counters.Refusals ?? ImmutableSortedDictionary<Refusal, long>.Empty,
@@ -201,8 +201,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
         catch (OperationCanceledException) when (leave.IsCancellationRequested)
         {
-            await Task.WhenAny(work, Task.Delay(LeavesWithin, time, cancellationToken));
-            await Task.WhenAny(work, Task.Delay(EndsWithin, time, CancellationToken.None));
+            await Task.WhenAny(work, Task.Delay(LeavesTimeout, time, cancellationToken));
+            await Task.WhenAny(work, Task.Delay(EndsTimeout, time, CancellationToken.None));
         }
         finally
         {
@@ -245,7 +245,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (_contact.LostFor is not { } lost)
             return null;
         string[] silent = [.. cluster.Members.Where(m => !m.IsReachable).Select(m => m.Node)];
-        if (silent.Length == 0 && lost < (_contact.WasThere ? ReturnsWithin : JoinsWithin))
+        if (silent.Length == 0 && lost < (_contact.WasThere ? ReturnsTimeout : JoinsTimeout))
             return null;
         var what = silent.Length > 0 ? $"no answer from {Names(silent)}"
             : cluster.Status.IsUp ? $"no connection between this agent and {Names([.. cluster.Status.Apart])}"
@@ -254,7 +254,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     private static string Names(string[] nodes) =>
-        $"{string.Join(", ", nodes.Take(MostNames))}{(nodes.Length > MostNames ? $" and {nodes.Length - MostNames} more" : "")}";
+        $"{string.Join(", ", nodes.Take(MaxNames))}{(nodes.Length > MaxNames ? $" and {nodes.Length - MaxNames} more" : "")}";
 
     private void Report(string what)
     {

@@ -19,5 +19,5 @@ internal static class RemotingFeature
             return s.Make<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToNet(), NodeOptions.RemotingPort),
                 s.GetRequiredService<ClusterLink>().Changes);
         })
-        .AddPart(s => s.Make<SightingRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));
+        .AddPart(s => s.Make<ObservationRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));
 }

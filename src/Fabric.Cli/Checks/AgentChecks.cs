@@ -90,7 +90,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             if (nodes.All(node => ConditionOf(statuses.GetValueOrDefault(node.Name), "Ready")?.Status == "True") || waited >= s_timeout)
                 return statuses;
             if (waited == TimeSpan.Zero)
-                WaitingLine.Interrupt($"Waiting up to {s_timeout.TotalSeconds:0} s for agents that are not ready");
+                ProgressLine.Interrupt($"Waiting up to {s_timeout.TotalSeconds:0} s for agents that are not ready");
             await Task.Delay(s_pollInterval, cancellationToken);
         }
     }

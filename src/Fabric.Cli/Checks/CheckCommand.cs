@@ -69,7 +69,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         var named = common.NodesIn(parsed, _nodes);
         var all = await ClusterNode.ListAsync(api, named, cancellationToken);
         var nodes = named.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
-        WaitingLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
+        ProgressLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
         var agents = new AgentChecks(kubectl, api);
         (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
         results.AddRange(await agents.RunAsync(nodes, cancellationToken));

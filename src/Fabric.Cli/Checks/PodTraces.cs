@@ -17,7 +17,7 @@ internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdi
 internal sealed class PodTraces : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-check-");
-    private readonly PacketJudge _judge = PacketJudge.OfRecordedFlows();
+    private readonly PacketEvaluator _judge = PacketEvaluator.OfRecordedFlows();
     private readonly CheckRun _run;
     private JournalSet? _journals;
 

@@ -100,7 +100,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_run}"] : ["namespace", Namespace];
         // The cluster finishes the deletion by itself, and a node that is down would keep this command waiting.
         if (await _kubectl.TryAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
-            WaitingLine.Interrupt($"fabric: the temporary objects are left: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
+            ProgressLine.Interrupt($"fabric: the temporary objects are left: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
     }
 
     /// <summary>A new namespace, with copies of the Secrets that the image needs.</summary>

@@ -65,7 +65,7 @@ internal sealed class EventsCommand(CommonOptions common)
         var query = Query(parsed, now);
         // New events may take any time, so a waiting line would mislead.
         if (query.Follow)
-            WaitingLine.End();
+            ProgressLine.End();
         await using var output = AnswerStream.Buffered();
         if (parsed.GetValue(_history.Journals) is { Length: > 0 } journals)
         {
@@ -87,7 +87,7 @@ internal sealed class EventsCommand(CommonOptions common)
         catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && !query.Follow && _history.PathsIn(parsed).All(File.Exists))
         {
             var local = _history.PathsIn(parsed);
-            WaitingLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; reading {string.Join(", ", local)} instead");
+            ProgressLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; reading {string.Join(", ", local)} instead");
             await ReadAsync(local, query, parsed, output, now, cancellationToken);
             return ExitCode.Ok;
         }
@@ -124,11 +124,11 @@ internal sealed class EventsCommand(CommonOptions common)
             throw new CommandException(ExitCode.Usage, "--follow follows the events of one node: leave out --all-nodes");
         using var agent = common.Connect(parsed, asksAll: true);
         var silent = new List<(NodeName Node, string Fault)>();
-        var nodes = await NodeQuestion.NodesAsync(agent, cancellationToken);
+        var nodes = await NodeQuery.NodesAsync(agent, cancellationToken);
         await WriteAsync([.. nodes.Select(EventsOfAsync)], query, parsed, output, now, cancellationToken);
         await output.FlushAsync(cancellationToken);
         foreach (var (node, fault) in silent)
-            await NodeQuestion.ShowSilenceAsync(common, parsed, node, fault, cancellationToken);
+            await NodeQuery.ShowSilenceAsync(common, parsed, node, fault, cancellationToken);
         return silent.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
 
         async IAsyncEnumerable<EventEntry> EventsOfAsync(NodeName node)

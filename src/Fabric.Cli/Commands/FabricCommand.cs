@@ -69,14 +69,14 @@ internal static class FabricCommand
             await Console.Error.WriteLineAsync($"See: {CommandPath(parsed)} --help");
             return ExitCode.Usage;
         }
-        WaitingLine.Begin();
+        ProgressLine.Begin();
         try
         {
             return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = s_end });
         }
         finally
         {
-            WaitingLine.End();
+            ProgressLine.End();
             FetchedJournals.Delete();
         }
     }
@@ -155,7 +155,7 @@ internal static class FabricCommand
     {
         var command = new Command(name, promise);
         command.SetAction((parsed, cancellationToken) =>
-            NodeQuestion.AskAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
+            NodeQuery.AskAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
         return command;
     }
 

@@ -160,6 +160,6 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
     private static void SayMissing(IEnumerable<string> missing)
     {
         foreach (var sentence in missing)
-            WaitingLine.Interrupt($"fabric: {sentence}");
+            ProgressLine.Interrupt($"fabric: {sentence}");
     }
 }

@@ -53,14 +53,14 @@ internal sealed class TraceCommand
     }
 
     /// <summary>Also goes to the moment, because the Open vSwitch for a past one starts while the journals are read.</summary>
-    private async Task<PacketJudge> JudgeAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
+    private async Task<PacketEvaluator> JudgeAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
     {
         if (!_history.AreIn(parsed) && !FetchedJournals.Exist)
         {
             await journals.GoToAsync(at, cancellationToken);
-            return PacketJudge.OfNow(journals.Nodes[0].Name, parsed.GetValue(_switch.RunDirectory)!);
+            return PacketEvaluator.OfNow(journals.Nodes[0].Name, parsed.GetValue(_switch.RunDirectory)!);
         }
-        var starting = PacketJudge.OfThePastAsync(WaitingLine.Interrupt, cancellationToken);
+        var starting = PacketEvaluator.OfThePastAsync(ProgressLine.Interrupt, cancellationToken);
         try
         {
             await journals.GoToAsync(at, cancellationToken);

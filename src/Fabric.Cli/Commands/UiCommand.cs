@@ -64,7 +64,7 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
         var program = Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, Program);
         // With the name under which this process was started: kubectl-fabric works otherwise than fabric.
         var arguments = File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1];
-        WaitingLine.End();
+        ProgressLine.End();
         return new CommandException(ExitCode.Wrong, $"{program} can't be started: {ProcessImage.Replace(program, arguments)}");
     }
 }

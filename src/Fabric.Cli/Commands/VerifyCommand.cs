@@ -31,7 +31,7 @@ internal sealed class VerifyCommand(CommonOptions common)
             if (FetchedJournals.AreIn(parsed))
             {
                 DemandNoPlace(parsed);
-                return await NodeQuestion.AskAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,
+                return await NodeQuery.AskAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,
                     VerificationView.Write, Code, cancellationToken);
             }
             var verifier = new Verifier(await _history.FindOneAsync(parsed, cancellationToken),

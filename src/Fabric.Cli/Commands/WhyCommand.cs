@@ -51,7 +51,7 @@ internal sealed class WhyCommand(CommonOptions common)
         var why = await WhyQuestion.AskAsync(journals, question, since, until, cancellationToken);
         var answer = parsed.GetValue(_noConfirm)
             ? await why.AnswerAsync(cancellationToken)
-            : await why.ConfirmAsync(WaitingLine.Interrupt, cancellationToken);
+            : await why.ConfirmAsync(ProgressLine.Interrupt, cancellationToken);
         await Answer.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.WhyAnswer,
             (a, output) => WhyView.Write(a, parsed.GetValue(common.AllNodes), output));
         return answer.IsAnswered ? ExitCode.Ok : ExitCode.Wrong;

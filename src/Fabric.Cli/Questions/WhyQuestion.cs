@@ -43,7 +43,7 @@ internal sealed class WhyQuestion
         var confirmed = ImmutableDictionary<VerdictFlip, bool>.Empty;
         if (!_story.Flips.IsEmpty)
         {
-            await using var judge = await PacketJudge.OfThePastAsync(tell, cancellationToken);
+            await using var judge = await PacketEvaluator.OfThePastAsync(tell, cancellationToken);
             foreach (var flip in judge.IsSwitch ? _story.Flips.TakeLast(MostConfirmed) : [])
             {
                 var before = await judge.AskAsync(flip.NodesBefore, _story.Question, cancellationToken);

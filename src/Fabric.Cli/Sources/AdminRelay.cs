@@ -72,7 +72,7 @@ internal sealed class AdminRelay : IAsyncDisposable
             }
             catch (CommandException e)
             {
-                WaitingLine.Interrupt($"fabric: {e.Message}");
+                ProgressLine.Interrupt($"fabric: {e.Message}");
                 return;
             }
             using (process)

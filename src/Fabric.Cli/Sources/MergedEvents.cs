@@ -13,7 +13,7 @@ internal static class MergedEvents
     {
         // Each journal that is being read may hold a connection to the agent.
         var newest = new Queue<EventEntry>();
-        foreach (var batch in journals.Chunk(NodeQuestion.MaxParallelRequests))
+        foreach (var batch in journals.Chunk(NodeQuery.MaxParallelRequests))
             newest = await NewestAsync([newest.ToAsyncEnumerable(), .. batch], limit, cancellationToken);
         foreach (var entry in newest)
             yield return entry;

@@ -41,7 +41,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
             throw new CommandException(ExitCode.Unreachable,
                 $"the cluster has no DaemonSet {AgentPods.Namespace}/fabric-node: choose another --context, or use --local on a node");
         ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, named, cancellationToken)).Where(node => node.Agent is not null)];
-        WaitingLine.Interrupt("Collecting objects and logs");
+        ProgressLine.Interrupt("Collecting objects and logs");
         await ObjectsAsync();
         var pods = await api.ListAsync(ControlPlanePod.Resource, new ObjectQuery(AgentPods.Namespace), 0, null, null, cancellationToken);
         var logs = from pod in pods.Items
@@ -54,7 +54,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         {
             if (await NodeAsync(node, installation))
                 Interlocked.Increment(ref complete);
-            WaitingLine.Interrupt($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
+            ProgressLine.Interrupt($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
         });
         return complete == nodes.Length;
     }

@@ -100,7 +100,7 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
             return failed;
         var (rested, next) = _resting.Look(_networks.State.Resting().ToImmutableSortedDictionary(), term.Settings.Quarantine);
         if (!rested.IsEmpty
-            && term.Unless(await _networks.AskAsync(new VirtualNetworks.Command.EndRest(rested), cancellationToken)) is { } retry)
+            && term.Unless(await _networks.AskAsync(new VirtualNetworks.Command.EndQuarantine(rested), cancellationToken)) is { } retry)
             return retry;
         foreach (var network in _networks.State.Networks.Values)
             next = Sooner(next, await SyncNetworkAsync(network.Name, network.Vni, network.CidrsOf, cancellationToken));

@@ -65,7 +65,7 @@ public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
         /// <summary>
         /// Ends the rest of blocks that have rested by the holder's own clock. Blocks that were given or freed since then stay as they are.
         /// </summary>
-        public sealed record EndRest(ImmutableSortedDictionary<RestingBlock, BlockRest> Rested) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<RestingBlock, BlockRest> Rested) : Command;
 
         /// <summary>Forgets a deleted network, because its mesh is empty.</summary>
         public sealed record Forget(DeletedNetwork Network) : Command;
@@ -186,7 +186,7 @@ public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
                 release.Network, release.Address, claim.Node, claim.Uid, claim.Attachment, release.Reason)]
             : []),
         Command.FreeNodes free => Free(state, free, at),
-        Command.EndRest end => EndRest(state, end),
+        Command.EndQuarantine end => EndQuarantine(state, end),
         Command.Forget forget => Done(state.Deleted.Contains(forget.Network)
             ? [new VirtualNetworkEvent.NetworkForgotten(forget.Network.Network, forget.Network.Vni)]
             : []),
@@ -278,7 +278,7 @@ public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
         return Done([.. events.Take(PodCidr.MaxEventsPerCommit)]);
     }
 
-    private static Decision EndRest(State state, Command.EndRest end) => Done(
+    private static Decision EndQuarantine(State state, Command.EndQuarantine end) => Done(
     [
         .. end.Rested.Where(r => Find(state, r.Key.Network)?.Resting.GetValueOrDefault(r.Key.Block) == r.Value)
             .GroupBy(r => r.Key.Network)

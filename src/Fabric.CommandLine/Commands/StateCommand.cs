@@ -42,7 +42,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     {
         if (!IsOfThePast(parsed))
         {
-            return await NodeQuestion.AskAsync(common, parsed, path + Query(parsed), json(),
+            return await NodeQuery.AskAsync(common, parsed, path + Query(parsed), json(),
                 (answer, output) => write(answer, parsed, output), null, cancellationToken, Remark, Select is null ? null : answer => Select(parsed, answer));
         }
         var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);

@@ -13,13 +13,13 @@ public sealed class AnswerStream : WriteOnlyStream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        WaitingLine.End();
+        ProgressLine.End();
         _stdout.Write(buffer);
     }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        WaitingLine.End();
+        ProgressLine.End();
         return _stdout.WriteAsync(buffer, cancellationToken);
     }
 

@@ -18,7 +18,7 @@ public static class FetchedJournals
     public static async Task<NodeName[]?> NodesAsync(ParseResult parsed, AgentClient agent, CancellationToken cancellationToken)
     {
         if (parsed.GetValue<bool>("--all-nodes"))
-            return await NodeQuestion.NodesAsync(agent, cancellationToken);
+            return await NodeQuery.NodesAsync(agent, cancellationToken);
         return NodeIn(parsed) is { } node ? [CommonOptions.ParseNode(node)] : null;
     }
 
@@ -31,7 +31,7 @@ public static class FetchedJournals
     {
         s_folder ??= Directory.CreateTempSubdirectory("fabric-journals-");
         var folder = s_folder.FullName;
-        var files = await NodeQuestion.ForEachAsync(nodes, FetchOneAsync, cancellationToken);
+        var files = await NodeQuery.ForEachAsync(nodes, FetchOneAsync, cancellationToken);
         return files.OfType<string>().ToArray() is { Length: > 0 } there
             ? there
             : throw new CommandException(ExitCode.Unreachable, $"no agent sent its journal: {string.Join(", ", nodes)}");
@@ -44,7 +44,7 @@ public static class FetchedJournals
             }
             catch (Exception e) when (e is CommandException or HistoryException)
             {
-                WaitingLine.Interrupt($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
+                ProgressLine.Interrupt($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
                 return null;
             }
         }

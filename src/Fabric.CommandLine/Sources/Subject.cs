@@ -50,11 +50,11 @@ public sealed record Subject(string Name, EventQuery? Events)
             return owner.Node == here.Node ? null : Tell(owner.Node);
         if (IsAskedFromOutside && await AnsweringAsync(agent, address, cancellationToken) is { } answering)
             return answering == here.Node ? null : Tell(answering);
-        var others = NodeQuestion.NodesOf(members).Where(n => n != here.Node).ToArray();
+        var others = NodeQuery.NodesOf(members).Where(n => n != here.Node).ToArray();
         var silent = new List<NodeName>();
         NodeName? found = null;
         DateTimeOffset? since = null;
-        foreach (var (node, answer) in NodeQuestion.AskEach(agent, others, path, AdminJson.Default.PortsAnswer, cancellationToken))
+        foreach (var (node, answer) in NodeQuery.AskEach(agent, others, path, AdminJson.Default.PortsAnswer, cancellationToken))
         {
             if (await answer is not (_, { } there, null))
                 silent.Add(node);
@@ -63,7 +63,7 @@ public sealed record Subject(string Name, EventQuery? Events)
         }
         found ??= await FindPastAsync(agent, here.Node, others.Except(silent), cancellationToken);
         if (found is null && silent.Count > 0)
-            WaitingLine.Interrupt($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", silent)}");
+            ProgressLine.Interrupt($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", silent)}");
         return found is null || found == here.Node ? null : Tell(found.Value);
     }
 
@@ -93,7 +93,7 @@ public sealed record Subject(string Name, EventQuery? Events)
     {
         if (Events is null)
             return null;
-        var newest = await NodeQuestion.ForEachAsync(others.Append(self),
+        var newest = await NodeQuery.ForEachAsync(others.Append(self),
             async node => (Node: node, Event: await NewestAsync(agent, node, cancellationToken)), cancellationToken);
         return newest.Where(n => n.Event is not null).OrderByDescending(n => n.Event!.Hlc).Select(n => (NodeName?)n.Node).FirstOrDefault();
     }
@@ -115,7 +115,7 @@ public sealed record Subject(string Name, EventQuery? Events)
 
     private NodeName Tell(NodeName node)
     {
-        WaitingLine.Interrupt($"fabric: {Name} is node {node}'s: its agent answers");
+        ProgressLine.Interrupt($"fabric: {Name} is node {node}'s: its agent answers");
         return node;
     }
 }

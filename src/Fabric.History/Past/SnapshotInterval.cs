@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>An index of the events between two snapshots, for <see cref="NodePlaces"/>.</summary>
+/// <summary>An index of the events between two snapshots, for <see cref="NodeTopology"/>.</summary>
 /// <remarks>
 /// Most events belong to attachments that were requested in the interval. Each of these is folded alone, and only for a moment at which it exists.
 /// All other events are folded in order, starting from the snapshot. Any thread: the caches hold immutable values, so a race only repeats work.

@@ -19,7 +19,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     public ImmutableArray<GroupDescription> Groups => _groups.Value;
 
     /// <summary>How full the node's connection tracker is; null if that is not known, as of the past.</summary>
-    public TrackerLoad? Tracker { get; init; }
+    public ConntrackLoad? Tracker { get; init; }
 
     public BridgeEvent.BridgeConfigured? Bridge => State.Bridge.Configured;
 

@@ -95,7 +95,7 @@ internal sealed class ApiAccess : IDisposable
             handler.ActivityHeadersPropagator = null;
             handler.ConnectTimeout = TimeSpan.FromSeconds(5);
             handler.PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60);
-            handler.ConnectCallback = LivelyConnection.ConnectAsync;
+            handler.ConnectCallback = KeepAliveConnection.ConnectAsync;
             handler.SslOptions.ClientCertificateContext = own;
             if (authorities is not null)
             {

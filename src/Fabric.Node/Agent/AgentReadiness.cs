@@ -11,7 +11,7 @@ namespace Fabric.Node.Agent;
 /// <summary>Decides what STATUS and the readiness probe say: success whenever ADD can be served.</summary>
 /// <remarks>The cluster store and the peers do not count: a node that holds a pod CIDR serves without them.</remarks>
 public sealed class AgentReadiness(
-    NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ClusterStanding standing, StoreContact store, JournalHealth journal,
+    NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus standing, StoreContact store, JournalHealth journal,
     NodeParameters node)
 {
     /// <summary>Whether recovery has finished.</summary>

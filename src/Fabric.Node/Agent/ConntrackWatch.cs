@@ -19,7 +19,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
     private string? _told;
 
     /// <summary>What was found last; null before the first look, and while Open vSwitch does not answer.</summary>
-    public TrackerLoad? Load { get; private set; }
+    public ConntrackLoad? Load { get; private set; }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -35,7 +35,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         var now = state();
         try
         {
-            Load = await Task.Run(() => TrackerLoad.ReadAsync(now, runDirectory, settings, cancellationToken), cancellationToken);
+            Load = await Task.Run(() => ConntrackLoad.ReadAsync(now, runDirectory, settings, cancellationToken), cancellationToken);
         }
         catch (Exception e) when (e is UnixctlException or SystemCallException)
         {

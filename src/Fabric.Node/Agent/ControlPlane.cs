@@ -60,7 +60,7 @@ internal static class ControlPlane
         .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<Rebuild>()
         .AddSingleton<PortRecordReader>(s =>
             token => s.GetRequiredService<ISwitch>().ReadPortRecordsAsync(s.GetRequiredService<NodeOptions>().Bridge.Value, token))
-        .AddSingleton<StoreContact>().AddSingleton<ClusterStanding>().AddSingleton<PodCidrReconciler>().AddSingleton<AgentReadiness>()
+        .AddSingleton<StoreContact>().AddSingleton<MembershipStatus>().AddSingleton<PodCidrReconciler>().AddSingleton<AgentReadiness>()
         .AddSingleton(s =>
         {
             var underlay = s.Make<UnderlayWatch>();
@@ -133,7 +133,7 @@ internal static class ControlPlane
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 
     /// <summary>What pods' connections depend on beside Fabric.</summary>
-    public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddFacts<HostWatch>();
+    public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddStatus<HostWatch>();
 
     /// <summary>This node's part in the cluster.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services

@@ -11,12 +11,12 @@ namespace Fabric.Node.Agent;
 
 /// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses and its conntrack table.</summary>
 internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatch hostNetwork,
-    NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IFactSource
+    NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IStatusSource
 {
     private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, log);
     private readonly ConntrackWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
 
-    public NodeFacts AddTo(NodeFacts facts) => facts with { Tracker = _tracker.Load };
+    public AgentStatus AddTo(AgentStatus facts) => facts with { Tracker = _tracker.Load };
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -16,7 +16,7 @@ namespace Fabric.Node.Install;
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
     CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, AgentLog log, bool hasIptables = false)
-    : IAgentPart, IFactSource
+    : IAgentPart, IStatusSource
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
@@ -45,7 +45,7 @@ public sealed class CniInstaller(
 
     public bool BeginsAtOnce => true;
 
-    public NodeFacts AddTo(NodeFacts facts) =>
+    public AgentStatus AddTo(AgentStatus facts) =>
         Fault is { } fault ? facts.WithConditions(fault).WithObjectCondition(new("Installed", false, "NotWritten", fault))
         : Installed is { } files ? facts.WithObjectCondition(new("Installed", true, "Written", files))
         : facts;

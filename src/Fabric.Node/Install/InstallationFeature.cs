@@ -22,6 +22,6 @@ internal static class InstallationFeature
                 Paths = HostPaths.Read(state),
                 ChosenNetwork = new RuntimeLinks(state).ChosenNetwork,
             };
-        }).AddFacts<CniInstaller>();
+        }).AddStatus<CniInstaller>();
     }
 }

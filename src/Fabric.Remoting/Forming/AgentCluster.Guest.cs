@@ -12,7 +12,7 @@ public sealed partial class AgentCluster
     {
         await using var system = await StartAsync(seat: null, cancellationToken);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var connected = new GuestConnection(system.System, options.Node, _sightings.Guests, time).RunAsync(() => _status.Members, end.Token);
+        var connected = new ClientConnection(system.System, options.Node, _sightings.Guests, time).RunAsync(() => _status.Members, end.Token);
         try
         {
             var renewals = FrozenDictionary<string, long>.Empty;
@@ -22,12 +22,12 @@ public sealed partial class AgentCluster
                 {
                     var leases = await store.ReadLeasesAsync(RemotingJson.Prefix, cancellationToken);
                     // The time between two readings is many times a lease's duration.
-                    var look = ClusterLook.Of([.. leases.Select(l => new ObservedLease(l,
+                    var look = ClusterSnapshot.Of([.. leases.Select(l => new ObservedLease(l,
                         renewals.TryGetValue(l.Name, out var renewal) && renewal == l.Renewal ? LeaseLiveness.Expired : LeaseLiveness.Live))]);
                     renewals = leases.ToFrozenDictionary(l => l.Name, l => l.Renewal, StringComparer.Ordinal);
                     Tell(Seen(new AgentClusterStatus(system.System, null, 0, []), look));
                     if (_plan.Choose(look, options.Node) is var (number, version)
-                        && await new HeldSeat(store, number, version, _vacant, options.LeaseDuration, time).WriteAsync(cancellationToken))
+                        && await new HeldSlot(store, number, version, _vacant, options.LeaseDuration, time).WriteAsync(cancellationToken))
                         return;
                 }
                 catch (JournalException e)

@@ -36,7 +36,7 @@ public sealed partial class AgentCluster
     /// Whether the cluster has become two after a cut, each of which has given the other one up. That of the first seat is the one. Those who
     /// are about to be judged, or to find out that they were, have the time for it.
     /// </summary>
-    private bool HasComeApart(ClusterLook look, long epoch)
+    private bool HasComeApart(ClusterSnapshot look, long epoch)
     {
         if (!Formation.IsElsewhere(look, epoch, [.. Members.Select(m => m.Node)]))
             _apartSince = null;

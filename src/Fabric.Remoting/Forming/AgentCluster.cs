@@ -37,10 +37,10 @@ public sealed partial class AgentCluster(
     private static readonly TimeSpan LetInWithin = TimeSpan.FromSeconds(15);
 
     private readonly LeaseWatcher _watcher = new(store, RemotingJson.Prefix, time, report);
-    private readonly SeatPlan _plan = new(options.Seats, options.ControlSeats);
-    private readonly SeatRecord _vacant = new(options.Node, Guid.NewGuid().ToString("N"));
+    private readonly MemberSlotSelector _plan = new(options.Seats, options.ControlSeats);
+    private readonly SlotRecord _vacant = new(options.Node, Guid.NewGuid().ToString("N"));
     private readonly Trouble _trouble = new(report);
-    private readonly MemberSightings _sightings = new(time);
+    private readonly MemberObservations _sightings = new(time);
     private IPEndPoint _endPoint = options.EndPoint;
     private bool _joinsFirstPart;
     private volatile AgentClusterStatus _status = new(null, null, 0, []);
@@ -51,7 +51,7 @@ public sealed partial class AgentCluster(
     public ChangeSignal StatusChanged => _sightings.Changed;
 
     /// <summary>The cluster's members as Akka on this agent sees them, in the order of their names; empty for an agent without a seat.</summary>
-    public ImmutableArray<AgentSighting> Members => _sightings.Seen;
+    public ImmutableArray<AgentObservation> Members => _sightings.Seen;
 
     /// <summary>The nodes whose agents this one hears of, as members or through them; null if it is no member.</summary>
     public FrozenSet<string>? Heard => _status.IsUp
@@ -117,7 +117,7 @@ public sealed partial class AgentCluster(
 
     /// <summary>The agent's own seat again, or one that is free.</summary>
     /// <returns>Null: all are taken.</returns>
-    private async Task<HeldSeat?> TakeSeatAsync(CancellationToken cancellationToken)
+    private async Task<HeldSlot?> TakeSeatAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -127,7 +127,7 @@ public sealed partial class AgentCluster(
                 if (_plan.Choose(Look(), options.Node) is not var (number, version))
                     return null;
                 // What it says is that nobody can join by this agent, whose last system may have said otherwise.
-                var seat = new HeldSeat(store, number, version, _vacant, options.LeaseDuration, time);
+                var seat = new HeldSlot(store, number, version, _vacant, options.LeaseDuration, time);
                 if (await seat.WriteAsync(cancellationToken) && seat.Due > TimeSpan.Zero)
                     return seat;
             }
@@ -136,7 +136,7 @@ public sealed partial class AgentCluster(
     }
 
     /// <summary>One actor system of a member, from its start to its end.</summary>
-    private async Task LiveAsync(HeldSeat seat, CancellationToken cancellationToken)
+    private async Task LiveAsync(HeldSlot seat, CancellationToken cancellationToken)
     {
         await using var system = await StartAsync(seat.Number, cancellationToken);
         seat.Record = _vacant with { Address = system.Cluster.SelfAddress.ToString(), Uid = system.Cluster.SelfUniqueAddress.Uid };
@@ -155,7 +155,7 @@ public sealed partial class AgentCluster(
     }
 
     /// <returns>Why the system is to end, or has ended.</returns>
-    private async Task<string> StayAsync(ClusterSystem system, HeldSeat seat, CancellationToken cancellationToken)
+    private async Task<string> StayAsync(ClusterSystem system, HeldSlot seat, CancellationToken cancellationToken)
     {
         var (founded, epoch) = (0L, 0L);
         var (joining, asked) = (new Formation.Step.Join(0, []), time.GetTimestamp());
@@ -238,7 +238,7 @@ public sealed partial class AgentCluster(
         return system;
     }
 
-    private async Task<bool> FoundAsync(ClusterLook look, long epoch, CancellationToken cancellationToken)
+    private async Task<bool> FoundAsync(ClusterSnapshot look, long epoch, CancellationToken cancellationToken)
     {
         var record = JsonSerializer.SerializeToUtf8Bytes(new FoundingRecord(epoch, options.Node), RemotingJson.Default.FoundingRecord);
         var outcome = await store.PutLeaseAsync(
@@ -247,7 +247,7 @@ public sealed partial class AgentCluster(
     }
 
     /// <summary>The cluster that the agent is in is that of its fellow members, whichever it has asked: they may have moved since.</summary>
-    private static long EpochOf(ClusterSystem system, ClusterLook look)
+    private static long EpochOf(ClusterSystem system, ClusterSnapshot look)
     {
         var members = system.Cluster.State.Members.Select(m => (m.Address.ToString(), m.UniqueAddress.Uid)).ToHashSet();
         return look.Seats.Max(s => s.Record is { Address: { } address } r && members.Contains((address, r.Uid)) ? r.Epoch : 0);
@@ -261,7 +261,7 @@ public sealed partial class AgentCluster(
     }
 
     /// <summary>What the store says of the others.</summary>
-    private AgentClusterStatus Seen(AgentClusterStatus status, ClusterLook look)
+    private AgentClusterStatus Seen(AgentClusterStatus status, ClusterSnapshot look)
     {
         Seat[] up = [.. look.Seats.Where(s => s is { IsAlive: true, Record: { Epoch: > 0, Address: not null } })];
         var known = Members.Select(m => m.Node).ToHashSet(StringComparer.Ordinal);
@@ -273,10 +273,10 @@ public sealed partial class AgentCluster(
         };
     }
 
-    private ClusterLook Look() => ClusterLook.Of(_watcher.Observer.Look());
+    private ClusterSnapshot Look() => ClusterSnapshot.Of(_watcher.Observer.Look());
 
     /// <summary>Until the seat must be renewed, or another's lease would expire.</summary>
-    private TimeSpan Pause(HeldSeat seat)
+    private TimeSpan Pause(HeldSlot seat)
     {
         var due = seat.Due == TimeSpan.Zero ? RetryAfter : seat.Due;
         return _watcher.Observer.NextExpiry() is { } expiry && expiry < due ? expiry : due;

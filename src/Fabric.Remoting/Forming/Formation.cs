@@ -10,7 +10,7 @@ internal static class Formation
 
     /// <param name="epoch">Of the cluster that the agent is up in; 0: in none.</param>
     /// <param name="joinsFirstPart">The agent's cluster has come apart, and any other member may still be of the part that it has left.</param>
-    public static Step Decide(ClusterLook look, string node, long epoch, bool joinsFirstPart = false)
+    public static Step Decide(ClusterSnapshot look, string node, long epoch, bool joinsFirstPart = false)
     {
         // A member's record may be seen before the founding that it follows.
         var newest = Math.Max(look.Founding.Epoch, look.Seats.Max(s => s.Record?.Epoch) ?? 0);
@@ -28,7 +28,7 @@ internal static class Formation
     }
 
     /// <summary>Whether the first of those who are up in a cluster is not among the members that this agent knows of it.</summary>
-    public static bool IsElsewhere(ClusterLook look, long epoch, ImmutableArray<string> members) =>
+    public static bool IsElsewhere(ClusterSnapshot look, long epoch, ImmutableArray<string> members) =>
         epoch > 0
         && look.Seats.FirstOrDefault(s => s.IsAlive && s.Record?.Epoch == epoch) is { Record: { } first } && !members.Contains(first.Node);
 

@@ -10,7 +10,7 @@ namespace Fabric.Remoting;
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true)]
 [JsonSerializable(typeof(FoundingRecord))]
-[JsonSerializable(typeof(SeatRecord))]
+[JsonSerializable(typeof(SlotRecord))]
 internal sealed partial class RemotingJson : JsonSerializerContext
 {
     /// <summary>What the names of all their leases begin with, so that one watch brings them.</summary>

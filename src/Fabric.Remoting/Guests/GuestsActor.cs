@@ -19,12 +19,12 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
     /// <summary>What a member has said counts for so long. It may have died, and its guests go to others then.</summary>
     private static readonly TimeSpan CountsFor = TimeSpan.FromSeconds(15);
 
-    private readonly GuestSightings _sightings;
+    private readonly ClientObservations _sightings;
     private readonly TimeProvider _time;
     private readonly HashSet<string> _here = new(StringComparer.Ordinal);
     private readonly Dictionary<Address, (GuestsHere Said, long At)> _there = [];
 
-    public GuestsActor(GuestSightings sightings, TimeProvider time)
+    public GuestsActor(ClientObservations sightings, TimeProvider time)
     {
         (_sightings, _time) = (sightings, time);
         Receive<ClusterClients>(clients =>

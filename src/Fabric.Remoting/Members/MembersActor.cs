@@ -12,12 +12,12 @@ internal sealed class MembersActor : ReceiveActor
     private const string ReachabilityChanged = "Akka.Cluster.ClusterEvent+ReachabilityChanged, Akka.Cluster";
     private const string Reachability = "Akka.Cluster.Reachability, Akka.Cluster";
 
-    private readonly MemberSightings _sightings;
+    private readonly MemberObservations _sightings;
     private readonly Dictionary<UniqueAddress, Member> _members = [];
     private readonly string _self = MemberRoles.NodeOf(AkkaCluster.Get(Context.System).SelfMember);
     private object? _reachability;
 
-    public MembersActor(MemberSightings sightings)
+    public MembersActor(MemberObservations sightings)
     {
         _sightings = sightings;
         Receive<ClusterEvent.IMemberEvent>(Follow);
@@ -50,9 +50,9 @@ internal sealed class MembersActor : ReceiveActor
     private void Tell()
     {
         var unreachable = _members.Values.ToDictionary(m => m, m => _reachability is null ? [] : UnreachableFrom(_reachability, m.UniqueAddress));
-        AgentSighting[] members =
+        AgentObservation[] members =
         [
-            .. _members.Values.Order(Member.AgeOrdering).Select(member => new AgentSighting(
+            .. _members.Values.Order(Member.AgeOrdering).Select(member => new AgentObservation(
                 MemberRoles.NodeOf(member), member.Address, MemberRoles.SeatOf(member), member.HasRole(MemberRoles.Control),
                 member.Status.ToString().ToLowerInvariant(),
                 [.. unreachable.Where(u => u.Value.Contains(member.UniqueAddress)).Select(u => MemberRoles.NodeOf(u.Key)).Order(StringComparer.Ordinal)],

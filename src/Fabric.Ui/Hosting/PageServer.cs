@@ -41,7 +41,7 @@ internal static class PageServer
         var first = Task.Run(() => past.AtAsync(null, cancellationToken), cancellationToken);
         var visitors = new Visitors();
         await using var app = await StartAsync(request.Port, past, visitors, cancellationToken);
-        WaitingLine.End();
+        ProgressLine.End();
         Console.Out.Write($"{app.Urls.Single()}/?{Visitors.TokenParameter}={visitors.Token}\n");
         await Console.Error.WriteLineAsync("The link works once. Ctrl-C stops the web UI.");
         try

@@ -25,9 +25,9 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         var (_, status) = await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
         (Name, _own) = ($"through {status.Node}", status.Node);
         // Without remoting, an agent can't ask the others.
-        _nodes = status.Remoting is null ? [status.Node] : await NodeQuestion.NodesAsync(_agent, cancellationToken);
+        _nodes = status.Remoting is null ? [status.Node] : await NodeQuery.NodesAsync(_agent, cancellationToken);
         var missing = ImmutableSortedDictionary.CreateBuilder<NodeName, string>();
-        var journals = await NodeQuestion.ForEachAsync(_nodes, async node =>
+        var journals = await NodeQuery.ForEachAsync(_nodes, async node =>
         {
             var old = known.FirstOrDefault(j => j.Node == node);
             try

@@ -113,7 +113,7 @@ internal sealed class JournalSource : IAsyncDisposable
         }
         catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && File.Exists(request.LocalJournal ?? HistoryOptions.DefaultJournal))
         {
-            WaitingLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; only this node's journal is shown");
+            ProgressLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; only this node's journal is shown");
             return new JournalFiles([request.LocalJournal ?? HistoryOptions.DefaultJournal]);
         }
     }

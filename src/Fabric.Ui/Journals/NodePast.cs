@@ -9,7 +9,7 @@ namespace Fabric.Ui.Journals;
 /// <summary>Where a node's pods were at any moment, and by which policies and tunnels, quickly enough to follow a drag through a day.</summary>
 /// <remarks>Any thread.</remarks>
 /// <param name="places">Null if the journal is too damaged to be indexed.</param>
-internal sealed class NodePast(NodeJournal journal, NodePlaces? places)
+internal sealed class NodePast(NodeJournal journal, NodeTopology? places)
 {
     /// <summary>Few pods begin and end within so many events.</summary>
     private const int PrepareEvery = 500;
@@ -34,7 +34,7 @@ internal sealed class NodePast(NodeJournal journal, NodePlaces? places)
     {
         try
         {
-            return new NodePast(journal, await NodePlaces.ReadAsync(journal.History, tunnels, earlier?.Places, cancellationToken));
+            return new NodePast(journal, await NodeTopology.ReadAsync(journal.History, tunnels, earlier?.Places, cancellationToken));
         }
         catch (JournalException e)
         {
@@ -43,7 +43,7 @@ internal sealed class NodePast(NodeJournal journal, NodePlaces? places)
         }
     }
 
-    private NodePlaces? Places => places;
+    private NodeTopology? Places => places;
 
     /// <summary>Fills the caches for the whole journal, from its end backwards.</summary>
     public async Task PrepareAsync(CancellationToken cancellationToken)
@@ -62,7 +62,7 @@ internal sealed class NodePast(NodeJournal journal, NodePlaces? places)
 
     /// <param name="at">Null: the newest state.</param>
     /// <returns>
-    /// The state as <see cref="NodePlaces"/> has it. Null: the journal does not know it, because it begins later, has dropped events, or is damaged.
+    /// The state as <see cref="NodeTopology"/> has it. Null: the journal does not know it, because it begins later, has dropped events, or is damaged.
     /// </returns>
     public async Task<PastState?> AtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {

@@ -22,5 +22,5 @@ internal static class CheckPods
         Nodes = [.. map.Nodes.Select(node => node with { Pods = node.Pods.RemoveAll(pod => IsOne(pod.Name)) })], Talks = map.Talks?.RemoveAll(AreIn),
     };
 
-    private static bool AreIn(Talk talk) => IsOne(talk.Source) || IsOne(talk.Target);
+    private static bool AreIn(MapConnection talk) => IsOne(talk.Source) || IsOne(talk.Target);
 }

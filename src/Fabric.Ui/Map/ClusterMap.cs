@@ -4,7 +4,7 @@ namespace Fabric.Ui.Map;
 
 /// <summary>The cluster at a moment: who was where, and who had talked with whom in the hour before.</summary>
 /// <param name="Talks">Null while they are still being judged.</param>
-public sealed record ClusterMap(DateTimeOffset At, ImmutableArray<MapNode> Nodes, ImmutableArray<Talk>? Talks)
+public sealed record ClusterMap(DateTimeOffset At, ImmutableArray<MapNode> Nodes, ImmutableArray<MapConnection>? Talks)
 {
     /// <summary>Whether any node has recorded connections.</summary>
     public bool AreTalksKnown { get; init; } = true;

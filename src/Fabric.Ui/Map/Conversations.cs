@@ -10,7 +10,7 @@ namespace Fabric.Ui.Map;
 internal sealed class Conversations(TrafficSource traffic)
 {
     /// <summary>Those of the last day.</summary>
-    public async Task<ImmutableArray<Talk>> OfDayAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<MapConnection>> OfDayAsync(CancellationToken cancellationToken)
     {
         var day = await traffic.BeforeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken);
         return await Task.Run(() => Of(day.Records), cancellationToken);
@@ -18,17 +18,18 @@ internal sealed class Conversations(TrafficSource traffic)
 
     /// <param name="at">Null for the newest records.</param>
     /// <returns>Null if no node keeps flow records.</returns>
-    public async Task<ImmutableArray<Talk>?> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
+    public async Task<ImmutableArray<MapConnection>?> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
         await traffic.HourBeforeAsync(at, cancellationToken) is { Answered: > 0 } hour ? await Task.Run(() => Of(hour.Records), cancellationToken) : null;
 
-    private static ImmutableArray<Talk> Of(ImmutableArray<TrafficRecord> records) =>
+    private static ImmutableArray<MapConnection> Of(ImmutableArray<TrafficRecord> records) =>
     [
         .. from record in records
            let flow = record.Flow
            where !flow.IsExempt
            let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
            group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into same
-           select new Talk(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last), null),
+           select new MapConnection(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last),
+               null),
     ];
 
     private static string NameOf(TrafficEnd end) => end.Pod is null ? $"{end.Address}" : $"{end}";

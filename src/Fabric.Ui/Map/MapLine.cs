@@ -7,7 +7,7 @@ namespace Fabric.Ui.Map;
 /// <param name="Path">As SVG draws it.</param>
 /// <param name="X">Its middle.</param>
 /// <param name="Y">Its middle.</param>
-public sealed record MapLine(string Path, double X, double Y, bool IsRefused, ImmutableArray<Talk> Talks)
+public sealed record MapLine(string Path, double X, double Y, bool IsRefused, ImmutableArray<MapConnection> Talks)
 {
     private const int Most = 400;
     private const int Bow = 46;
@@ -34,7 +34,7 @@ public sealed record MapLine(string Path, double X, double Y, bool IsRefused, Im
     public static HashSet<string> PodsOf(ClusterMap map, Selection on) => on.Kind == Selection.Pod ? [on.Name]
         : [.. map.Pods.Where(p => on.Kind == Selection.Node ? p.Node.Value == on.Name : p.Namespace == on.Name).Select(p => p.Name)];
 
-    private static MapLine Draw(MapLayout.Place from, MapLayout.Place to, bool isRefused, ImmutableArray<Talk> talks)
+    private static MapLine Draw(MapLayout.Place from, MapLayout.Place to, bool isRefused, ImmutableArray<MapConnection> talks)
     {
         var (y1, y2) = (from.Y, to.Y);
         // Places above each other are joined by a bow beside them.

@@ -16,7 +16,7 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
     private static readonly TimeSpan s_soon = TimeSpan.FromMilliseconds(200);
 
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly TalkJudge _judge = new();
+    private readonly ConnectionEvaluator _judge = new();
 
     /// <param name="at">Null: the newest moment.</param>
     /// <param name="placed">Gets the nodes alone if their pods take long, and the map before the connections are judged, which can take longer still.</param>
@@ -44,12 +44,12 @@ internal sealed class MapReader(ClusterPast past, Conversations conversations)
         }
     }
 
-    private ImmutableArray<Talk> Judged(
-        ImmutableArray<Talk> talks, ImmutableArray<(NodePast Node, PastState? State)> nodes, ClusterMap map, CancellationToken cancellationToken)
+    private ImmutableArray<MapConnection> Judged(
+        ImmutableArray<MapConnection> talks, ImmutableArray<(NodePast Node, PastState? State)> nodes, ClusterMap map, CancellationToken cancellationToken)
     {
         var states = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
         var places = map.Pods.Where(p => states.ContainsKey(p.Node)).DistinctBy(p => p.Name).ToDictionary(p => p.Name, p => states[p.Node]);
-        var judged = ImmutableArray.CreateBuilder<Talk>();
+        var judged = ImmutableArray.CreateBuilder<MapConnection>();
         foreach (var talk in talks)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -18,7 +18,7 @@ internal static class MomentQuestion
         var then = nodes.Where(n => at is null || n.History.Horizon.FirstTime <= at).ToArray();
         await using var journals = await JournalSet.OpenAsync((then.Length > 0 ? then : [.. nodes]).Select(n => n.History.Path), cancellationToken);
         await journals.GoToAsync(at is null ? null : new EventBound(null, at), cancellationToken);
-        await using var judge = PacketJudge.OfRecordedFlows();
+        await using var judge = PacketEvaluator.OfRecordedFlows();
         return await TraceQuestion.AskAsync(journals, packet, judge, cancellationToken);
     }
 }

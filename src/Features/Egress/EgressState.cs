@@ -9,10 +9,10 @@ namespace Fabric.Egress;
 /// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are ways, it is not known of a pod that is missing whether one is for it.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses
+    ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses
 {
     public static EgressState Empty { get; } = new(
-        ImmutableSortedDictionary<EgressNumber, EgressWay>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
+        ImmutableSortedDictionary<EgressNumber, EgressPath>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
 
     // The order is ordinal after reading a snapshot too.
     [Redact(Sensitive.Text, Keys = Sensitive.PodKey)]

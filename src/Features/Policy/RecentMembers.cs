@@ -8,10 +8,10 @@ namespace Fabric.Policy;
 /// </summary>
 public sealed class RecentMembers
 {
-    private const int MostSteps = 64;
+    private const int MaxSteps = 64;
 
     // Many new members cost more to keep than to find again.
-    private const int MostMembers = 1000;
+    private const int MaxMembers = 1000;
 
     private readonly ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> _before;
     private readonly PoliciesChanged _change;
@@ -22,13 +22,13 @@ public sealed class RecentMembers
     {
         _before = before.Sets;
         _change = change with { Rules = [], Pods = [] };
-        _earlier = before.Recent?._steps < MostSteps ? before.Recent : null;
+        _earlier = before.Recent?._steps < MaxSteps ? before.Recent : null;
         _steps = (_earlier?._steps ?? 0) + 1;
     }
 
     internal static RecentMembers? After(PolicyState before, PoliciesChanged change) =>
         change.Sets.IsEmpty && change.RemovedSets.IsEmpty ? before.Recent
-        : change.Sets.Sum(s => s.Added.Length + s.Removed.Length) > MostMembers ? null
+        : change.Sets.Sum(s => s.Added.Length + s.Removed.Length) > MaxMembers ? null
         : new RecentMembers(before, change);
 
     /// <summary>The members of a set that have come or gone since a state with these sets, and maybe others; null: that is too long ago.</summary>

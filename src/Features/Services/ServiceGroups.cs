@@ -17,7 +17,7 @@ public static class ServiceGroups
     /// The most buckets of a group: 520 of 80 bytes. A larger group is one of parts, and each of these has more than 256 buckets. Open vSwitch then chooses by
     /// another hash than among the parts; by the same one, most endpoints would never be chosen.
     /// </summary>
-    private const int MostBuckets = 520;
+    private const int MaxBuckets = 520;
 
     // Up to so many hash values, a datapath flow of Open vSwitch serves all connections with the same one.
     private const int HashValues = 128;
@@ -107,9 +107,9 @@ public static class ServiceGroups
 
     private static IEnumerable<GroupDescription> Of(ServiceFrontend frontend, uint id, ImmutableArray<ActionList> choices)
     {
-        if (choices.Length <= MostBuckets)
+        if (choices.Length <= MaxBuckets)
             return [Group(id, choices)];
-        var parts = (choices.Length + MostBuckets - 1) / MostBuckets;
+        var parts = (choices.Length + MaxBuckets - 1) / MaxBuckets;
         int First(int part) => choices.Length * part / parts;
         var groups = Enumerable.Range(0, parts).Select(part => Group(id | (uint)(part + 1) << PartBits, choices[First(part)..First(part + 1)])).ToArray();
         return [.. groups, Group(id, [.. groups.Select(part => ActionList.Create([FlowAction.Group(part.Id)]))])];

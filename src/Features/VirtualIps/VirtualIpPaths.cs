@@ -6,5 +6,5 @@ public static class VirtualIpPaths
     public const string Addresses = "/v1/addresses";
 
     /// <summary>For other agents: takes <c>after</c>, the last event of the stream <c>address-places/CLUSTER</c> that the asker knows.</summary>
-    public const string AddressPlaces = "/v1/address-places";
+    public const string AddressAssignments = "/v1/address-places";
 }

@@ -75,7 +75,7 @@ public sealed class PolicySuggestionTests
     [Fact]
     public void A_selector_excludes_another_workload_that_has_its_labels_or_says_that_it_can_not()
     {
-        SeenPod[] idle = [Seen("ledger", "app=web,tier=db"), Seen("web-canary-1a-x", "app=web,pod-template-hash=1a")];
+        RecordedPod[] idle = [Seen("ledger", "app=web,tier=db"), Seen("web-canary-1a-x", "app=web,pod-template-hash=1a")];
 
         var suggestion = PolicySuggestion.Of([Record(Direct)], "shop", isAudited: false, idle, []);
 
@@ -85,7 +85,7 @@ public sealed class PolicySuggestionTests
         Assert.Collection(suggestion.Notes, note => Assert.Contains("shop/ledger has the label app=web too", note, StringComparison.Ordinal),
             note => Assert.Contains("web-canary in namespace shop have the same labels", note, StringComparison.Ordinal));
 
-        static SeenPod Seen(string name, string labels) =>
+        static RecordedPod Seen(string name, string labels) =>
             new("shop", name, Workloads.Parse(labels), [], ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], Noon, Noon);
     }
 

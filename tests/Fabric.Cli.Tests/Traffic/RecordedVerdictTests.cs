@@ -61,9 +61,9 @@ public sealed class RecordedVerdictTests
     /// <summary>As the target's node records it.</summary>
     private static TrafficRecord Record(WrittenNode node, TrafficFlow flow, DateTimeOffset at)
     {
-        var ruling = new ServiceJudge(new PolicyJudge(node.State.Policies), node.State.Bridge.Configured).Judge(node.State.Policies.Pods["shop/db"],
+        var ruling = new ServiceEvaluator(new PolicyEvaluator(node.State.Policies), node.State.Bridge.Configured).Evaluate(node.State.Policies.Pods["shop/db"],
             PolicyDirection.Ingress, new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port));
-        var ingress = new TrafficRuling(ruling.IsAllowed ? TrafficVerdict.Allowed : TrafficVerdict.Denied, ruling.Reason);
+        var ingress = new TrafficDecision(ruling.IsAllowed ? TrafficVerdict.Allowed : TrafficVerdict.Denied, ruling.Reason);
         return new TrafficRecord(at, at, node.Name, node.State.Ordering, flow with { Ingress = ingress }, new TrafficCounts(1));
     }
 

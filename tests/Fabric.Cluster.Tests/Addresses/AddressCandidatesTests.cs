@@ -64,7 +64,7 @@ public sealed class AddressCandidatesTests
         Publish(world, 2);
         await world.Until(async () => (await PlaceAsync(world, Address)).Binding is not null);
         api.IsReachable = false;
-        await world.TellAsync(new AddressPlaces.Command.Fail((await world.PlaceOfAsync(Address))!.Value, "its machine is silent"));
+        await world.TellAsync(new AddressAssignments.Command.Fail((await world.PlaceOfAsync(Address))!.Value, "its machine is silent"));
         Assert.Equal(new AddressBinding(Ports: ["TCP/80"]), (await PlaceAsync(world, Address)).Binding);
     });
 
@@ -79,7 +79,7 @@ public sealed class AddressCandidatesTests
         var place = await PlaceAsync(world, Address);
         Assert.Equal(16, place.Among!.Value.Length);
         foreach (var node in place.Among.Value)
-            await world.TellAsync(new AddressPlaces.Command.Fail(node, "its machine is silent"));
+            await world.TellAsync(new AddressAssignments.Command.Fail(node, "its machine is silent"));
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
         Assert.NotEqual(world.Nodes[0].Name, await world.PlaceOfAsync(Address));
     }, nodes: 19);
@@ -134,7 +134,7 @@ public sealed class AddressCandidatesTests
     /// <summary>Shorter than the time between two renewals of a lease.</summary>
     private static Task SettleAsync(NetworkWorld world) => Task.Delay(TimeSpan.FromSeconds(0.5), world.Time);
 
-    private static async Task<AddressPlaces.Place> PlaceAsync(NetworkWorld world, string address) =>
+    private static async Task<AddressAssignments.Assignment> PlaceAsync(NetworkWorld world, string address) =>
         (await world.PlacesAsync()).Places[IpAddress.Parse(address)];
 
     private static void Play(Func<NetworkWorld, AddressApi, Task> act, int nodes = 3, bool ignoresLabel = false) => SimulatedLoop.Run(async time =>

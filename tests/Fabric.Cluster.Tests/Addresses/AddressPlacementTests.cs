@@ -38,7 +38,7 @@ public sealed class AddressPlacementTests
         var began = world.Time.Elapsed;
         await lost.KillAsync();
         await world.Until(async () => await world.PlaceOfAsync(Address) != first);
-        Assert.InRange(world.Time.Elapsed - began, TimeSpan.FromSeconds(20), AddressPlaces.HeldAtMost);
+        Assert.InRange(world.Time.Elapsed - began, TimeSpan.FromSeconds(20), AddressAssignments.HeldAtMost);
         Assert.NotNull(await world.PlaceOfAsync(Address));
     });
 
@@ -51,7 +51,7 @@ public sealed class AddressPlacementTests
         api.IsReachable = false;
         await world.MoveAsync();
         await Task.Delay(TimeSpan.FromSeconds(10), world.Time);
-        Assert.DoesNotContain("addresses-left/1", (await world.EventsAsync(AddressPlaces.Id("test"))).Select(e => e.Manifest));
+        Assert.DoesNotContain("addresses-left/1", (await world.EventsAsync(AddressAssignments.Id("test"))).Select(e => e.Manifest));
         Assert.NotNull(await world.PlaceOfAsync(Address));
     });
 
@@ -62,7 +62,7 @@ public sealed class AddressPlacementTests
         api.Service("web");
         await world.Until(async () => await world.PlaceOfAsync(Address) is not null);
         var first = (await world.PlaceOfAsync(Address))!.Value;
-        await world.TellAsync(new AddressPlaces.Command.Fail(first, "its machine is silent"));
+        await world.TellAsync(new AddressAssignments.Command.Fail(first, "its machine is silent"));
         var second = await world.PlaceOfAsync(Address);
         Assert.NotEqual(first, second);
         api.Service("other");

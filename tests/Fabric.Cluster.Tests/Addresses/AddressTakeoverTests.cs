@@ -132,7 +132,7 @@ public sealed class AddressTakeoverTests
         api.Service("dns", Local + ", selector: {app: dns}", Key, ports: "{port: 53}");
         await world.Until(() => api.Shown("dns") == "192.0.2.2");
         Assert.Equal("192.0.2.1", api.Shown("web"));
-        Assert.DoesNotContain(await world.EventsAsync(AddressPlaces.Id("test")), e => e.Event is AddressPlaceEvent.AddressesPlaced placed
+        Assert.DoesNotContain(await world.EventsAsync(AddressAssignments.Id("test")), e => e.Event is AssignmentEvent.AddressesAssigned placed
             && placed.Addresses.Any(a => a.Node is null && a.Address == IpAddress.Parse("192.0.2.1")));
     });
 

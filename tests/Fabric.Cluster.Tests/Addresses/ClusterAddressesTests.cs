@@ -50,7 +50,7 @@ public sealed class ClusterAddressesTests
         Assert.StartsWith("192.0.2.2 ", Give("api", uid: "another"), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("late"), StringComparison.Ordinal);
         Return("mail", "192.0.2.3");
-        Assert.Equal("192.0.2.3 left quarantine", Do(new Command.EndRest(_state.Resting)));
+        Assert.Equal("192.0.2.3 left quarantine", Do(new Command.EndQuarantine(_state.Resting)));
         Assert.StartsWith("192.0.2.3 ", Give("new"), StringComparison.Ordinal);
     }
 
@@ -63,7 +63,7 @@ public sealed class ClusterAddressesTests
         var seen = _state.Resting;
         Give("api");
         Return("api", "192.0.2.1");
-        Assert.Equal("", Do(new Command.EndRest(seen)));
+        Assert.Equal("", Do(new Command.EndQuarantine(seen)));
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class ClusterAddressesTests
         var address = IpAddress.Parse($"192.0.2.{1 + draw.Next(6)}");
         return draw.Next(11) switch
         {
-            10 => new Command.EndRest(_state.Resting),
+            10 => new Command.EndQuarantine(_state.Resting),
             0 => new Command.SetPool($"p{draw.Next(2)}", [new AddressRange(IpAddress.Parse("192.0.2.1"), address)]),
             1 => new Command.RemovePool($"p{draw.Next(2)}", "gone"),
             2 or 3 => new Command.Return(Holder(name), address, "gone"),
@@ -203,7 +203,7 @@ public sealed class ClusterAddressesTests
         static IpAddress At(int host) => IpAddress.Parse("192.0.2.0").Plus((UInt128)host);
     }
 
-    private static AddressHolder Holder(string name, string? uid = null) => new("Service", "shop", name, uid ?? $"uid-{name}");
+    private static AddressOwner Holder(string name, string? uid = null) => new("Service", "shop", name, uid ?? $"uid-{name}");
 
     private string Pool(string name, params string[] ranges) => Do(new Command.SetPool(name, [.. ranges.Select(r => AddressRange.Parse(r))]));
 

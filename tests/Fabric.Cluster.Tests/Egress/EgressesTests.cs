@@ -31,7 +31,7 @@ public sealed class EgressesTests
         Assert.Equal("EgressAddress a no longer selects pods: it was deleted", Do(new Command.Remove("a", "it was deleted")));
         Assert.Equal("", Do(new Command.Remove("a", "it was deleted")));
         Assert.StartsWith("EgressAddress b has number 2", Set("b"), StringComparison.Ordinal);
-        Assert.Equal("egress numbers 1 left quarantine", Do(new Command.EndRest(_state.Resting)));
+        Assert.Equal("egress numbers 1 left quarantine", Do(new Command.EndQuarantine(_state.Resting)));
         Assert.StartsWith("EgressAddress c has number 1", Set("c"), StringComparison.Ordinal);
     }
 
@@ -78,7 +78,7 @@ public sealed class EgressesTests
         return draw.Next(4) switch
         {
             0 => new Command.Remove(name, "it was deleted"),
-            1 => new Command.EndRest(_state.Resting),
+            1 => new Command.EndQuarantine(_state.Resting),
             _ => new Command.Set(name, name, $"pods n={draw.Next(3)}", draw.Next(5) == 0 ? [new EgressNumber((ushort)(1 + draw.Next(14))).Key] : []),
         };
     }

@@ -81,7 +81,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
 
     public Task<ClusterAddresses.State> AddressesAsync() => ReadAsync(ClusterAddresses.Stream);
 
-    public Task<AddressPlaces.State> PlacesAsync() => ReadAsync(AddressPlaces.Stream);
+    public Task<AddressAssignments.State> PlacesAsync() => ReadAsync(AddressAssignments.Stream);
 
     /// <summary>The node that answers for an address; null: none does.</summary>
     public async Task<NodeName?> PlaceOfAsync(string address) =>
@@ -90,8 +90,8 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public async Task DrainAsync(NodeName node, bool isDrained) =>
         Assert.IsType<AskResult.Replied>(await Operator.Membership.AskAsync(new Membership.Command.Drain(node, isDrained, "by a test"), default));
 
-    public async Task TellAsync(AddressPlaces.Command command) =>
-        Assert.IsType<AskResult.Replied>(await Operator.Of(AddressPlaces.Stream).AskAsync(command, default));
+    public async Task TellAsync(AddressAssignments.Command command) =>
+        Assert.IsType<AskResult.Replied>(await Operator.Of(AddressAssignments.Stream).AskAsync(command, default));
 
     public Task<List<EventEnvelope>> EventsAsync() => EventsAsync(VirtualNetworks.Id("test"));
 

@@ -114,7 +114,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("node b took 10.9.0.64/26 of network blue", Take("b"));
         Assert.Equal("node a took 10.9.0.0/26 of network blue", Take("a"));
         Return("a");
-        var rested = new Command.EndRest(_state.Resting().ToImmutableSortedDictionary());
+        var rested = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
         Assert.Equal("10.9.0.0/26 of network blue left quarantine", Do(rested));
         Assert.Equal("", Do(rested));
         Assert.Equal("node c took 10.9.0.0/26 of network blue", Take("c"));
@@ -126,7 +126,7 @@ public sealed class VirtualNetworksTests
         Create("blue");
         Take("a");
         Return("a");
-        var first = new Command.EndRest(_state.Resting().ToImmutableSortedDictionary());
+        var first = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
         Take("a");
         Do(new Command.ReturnBlocks(Name("blue"), Node("a"), "again"), At.AddSeconds(1));
         Assert.Equal("", Do(first));
@@ -179,7 +179,7 @@ public sealed class VirtualNetworksTests
             Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Assert.StartsWith("node a claimed 10.9.0.9", Claim("a", "10.9.0.9"), StringComparison.Ordinal);
         Release("a", "10.9.0.9");
-        Do(new Command.EndRest(_state.Resting().ToImmutableSortedDictionary()));
+        Do(new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary()));
         Assert.StartsWith("node b claimed 10.9.0.9", Claim("b", "10.9.0.9"), StringComparison.Ordinal);
     }
 
@@ -195,7 +195,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("node a took 10.9.0.64/26 of network blue", Take("a"));
         Assert.StartsWith("node b claimed 10.9.0.9", Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Do(new Command.FreeNodes([Node("b")], "removed"));
-        var rested = new Command.EndRest(_state.Resting().ToImmutableSortedDictionary());
+        var rested = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
         Assert.NotEqual("", Do(rested));
         Assert.Equal("", Do(rested));
         Assert.Equal("node c took 10.9.0.0/26 of network blue", Take("c"));
@@ -269,7 +269,7 @@ public sealed class VirtualNetworksTests
                 5 or 6 => new Command.ClaimAddress(name, node, attachment, address),
                 7 => new Command.ReleaseClaim(name, node, attachment, address, "gone"),
                 8 => new Command.FreeNodes([node], "removed"),
-                _ => new Command.EndRest(_state.Resting().ToImmutableSortedDictionary()),
+                _ => new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary()),
             };
             var before = _state;
             var done = Do(command, At.AddSeconds(step));

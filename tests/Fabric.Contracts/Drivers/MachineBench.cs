@@ -14,7 +14,7 @@ public abstract class MachineBench : IDisposable
     public abstract IReadOnlyList<IpAddress> Other { get; }
 
     /// <summary>An agent's floating addresses. Others are another agent's, after a restart.</summary>
-    public abstract IFloatingAddresses NewAddresses();
+    public abstract IVirtualIpDriver NewAddresses();
 
     public abstract IMachineProbe Probe { get; }
 

@@ -85,7 +85,7 @@ public sealed class ExchangeTests : IAsyncLifetime
     [Fact]
     public async Task A_full_connection_tracker_takes_no_new_connection_and_keeps_the_others()
     {
-        var full = new TrackerLoad("system", [new ConntrackLimit(null, 100, 100)]);
+        var full = new ConntrackLoad("system", [new ConntrackLimit(null, 100, 100)]);
         var refused = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, false, full, _a);
         var known = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, true, full, _a);
 
@@ -97,7 +97,7 @@ public sealed class ExchangeTests : IAsyncLifetime
         AskAsync(source, target, protocol, established, null, nodes);
 
     private static async Task<Exchange> AskAsync(
-        string source, string target, PacketProtocol protocol, bool established, TrackerLoad? tracker, params WrittenNode[] nodes)
+        string source, string target, PacketProtocol protocol, bool established, ConntrackLoad? tracker, params WrittenNode[] nodes)
     {
         Assert.True(PacketEnd.TryParse(source, out var from));
         Assert.True(PacketEnd.TryParse(target, out var to));

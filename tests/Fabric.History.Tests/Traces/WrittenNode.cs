@@ -107,7 +107,7 @@ internal sealed class WrittenNode : IAsyncDisposable
     {
         var (stream, number) = (EgressChanged.Stream(Name), new EgressNumber(7));
         var cause = await HappenAsync(ClusterObserver.Id(stream), new EgressChanged(
-            "EgressAddress billing changed", [new EgressWay(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
+            "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
             [.. State.Ports.Values.Select(p => p.Request!.Pod!).Select(p => new PodEgress(p, pods.Contains($"{p}") ? number : null))], [])
         {
             Source = stream, SequenceNr = ++_lastEgress,

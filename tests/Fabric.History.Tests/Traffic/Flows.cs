@@ -17,7 +17,7 @@ internal static class Flows
 
     public static readonly TrafficService Service = new("shop/db", IpAddress.Parse("10.96.0.9"), 80);
 
-    public static readonly TrafficRuling Denial = new(TrafficVerdict.Denied, "no rule of NetworkPolicy shop/db allows it", "NetworkPolicy shop/db");
+    public static readonly TrafficDecision Denial = new(TrafficVerdict.Denied, "no rule of NetworkPolicy shop/db allows it", "NetworkPolicy shop/db");
 
     public static TrafficEnd Pod(string name, string address, NodeName node, string ns = "shop") => new(IpAddress.Parse(address), TrafficEndKind.Pod, node)
     {

@@ -11,7 +11,7 @@ namespace Fabric.History.Tests.Traffic;
 /// <summary>What is read from a file of flow records besides queries: the connections of policy tests, and copies.</summary>
 public sealed class RecordedConnectionsTests : IDisposable
 {
-    private static readonly SeenPod s_web = new("shop", "web-1", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web").Add("owner", "zqxmark"),
+    private static readonly RecordedPod s_web = new("shop", "web-1", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web").Add("owner", "zqxmark"),
         [Web.Address], ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], Noon.AddSeconds(5), Noon.AddSeconds(5));
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
@@ -82,6 +82,7 @@ public sealed class RecordedConnectionsTests : IDisposable
         writer.Write(flows.Select(flow => Record(flow)), [], Noon, s_web);
     }
 
-    private ConnectionsAnswer Read(Func<TrafficFlow, bool>? isOpen = null, Func<SeenPod, bool>? isWanted = null, int limit = 100, DateTimeOffset? at = null) =>
+    private ConnectionsAnswer Read(Func<TrafficFlow, bool>? isOpen = null, Func<RecordedPod, bool>? isWanted = null, int limit = 100,
+        DateTimeOffset? at = null) =>
         RecordedConnections.Read(File, A, at ?? Noon.AddMinutes(1), isOpen ?? (_ => false), isWanted, limit, default);
 }

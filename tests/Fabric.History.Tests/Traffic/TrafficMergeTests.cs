@@ -10,7 +10,7 @@ public sealed class TrafficMergeTests
     [Fact]
     public void Two_views_become_one_record_with_what_each_node_knows()
     {
-        var accepted = new TrafficRuling(TrafficVerdict.Allowed, "allowed", "NetworkPolicy shop/db", "ingress[0]");
+        var accepted = new TrafficDecision(TrafficVerdict.Allowed, "allowed", "NetworkPolicy shop/db", "ingress[0]");
         var merged = Assert.Single(TrafficMerge.Of(
         [
             Record(Direct with { Target = Unnamed(Db), Service = Service }, 5), Record(Direct with { Source = Unnamed(Web), Ingress = accepted }, 5, B),

@@ -64,7 +64,7 @@ public sealed class NodeEventFixtureTests
         var node = events.Where(t => t != typeof(ServicesChanged)).Where(t => t.DeclaringType is not { } family
             || family != typeof(MembershipEvent) && family != typeof(MeshEvent) && family != typeof(PodCidrEvent)
                 && family != typeof(VirtualNetworkEvent) && family != typeof(ClusterAddressEvent)
-                && family != typeof(AddressPlaceEvent) && family != typeof(EgressEvent) && family != typeof(ClusterKeyEvent));
+                && family != typeof(AssignmentEvent) && family != typeof(EgressEvent) && family != typeof(ClusterKeyEvent));
         Assert.DoesNotContain(node, t => !samples.Contains(t));
     }
 

@@ -205,7 +205,7 @@ internal static class NodeEventSamples
 
     private static EgressChanged Egress() => new("EgressAddress billing changed",
         [
-            new EgressWay(new EgressNumber(7), "billing",
+            new EgressPath(new EgressNumber(7), "billing",
                 [new EgressExit(IpAddress.Parse("192.0.2.7"), new NodeName("node-b")), new EgressExit(IpAddress.Parse("2001:db8::7"), null)]),
         ],
         [new EgressNumber(8)],

@@ -15,17 +15,17 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>Node b among a, c, d and e, whose machines fall silent, and a cluster store that may not answer it.</summary>
-internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachineProbe, IFloatingAddresses
+internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IMachineProbe, IVirtualIpDriver
 {
     public const string Self = "b";
 
-    private static readonly AddressPlaces Entity = new();
+    private static readonly AddressAssignments Entity = new();
 
     private readonly CancellationTokenSource _life = new();
     private Task _running = Task.CompletedTask;
 
     /// <summary>What the store has.</summary>
-    public AddressPlaces.State Stored { get; private set; } = Entity.Initial;
+    public AddressAssignments.State Stored { get; private set; } = Entity.Initial;
 
     /// <summary>What this node has told the cluster, in the words of the events that came of it.</summary>
     public List<string> Told { get; } = [];
@@ -62,7 +62,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
 
     public ChangeSignal Changes { get; } = new();
 
-    public AddressPlaces.State? State { get; private set; }
+    public AddressAssignments.State? State { get; private set; }
 
     public bool IsInterrupted => !HasStore;
 
@@ -92,7 +92,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
     }
 
     /// <summary>Somebody else writes to the store; the node hears of it if it reaches the store.</summary>
-    public void Write(AddressPlaces.Command command)
+    public void Write(AddressAssignments.Command command)
     {
         Decide(command);
         if (HasStore && Paused is null)
@@ -100,11 +100,11 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
     }
 
     /// <summary>Places an address at a node, by asking for it there alone.</summary>
-    public void Place(string address, string node) => Write(new AddressPlaces.Command.Sync(
+    public void Place(string address, string node) => Write(new AddressAssignments.Command.Sync(
         ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty.Add(IpAddress.Parse(address), [new NodeName(node)]),
         Stored.Nodes.ToImmutableSortedDictionary(n => n, _ => (string?)null)));
 
-    public async Task<AddressPlaces.State?> AskAsync(AddressPlaces.Command? command, CancellationToken cancellationToken)
+    public async Task<AddressAssignments.State?> AskAsync(AddressAssignments.Command? command, CancellationToken cancellationToken)
     {
         if (!HasStore)
             await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
@@ -148,7 +148,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
 
     public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken)
     {
-        Assert.Equal(AddressPlaces.HeldAtMost, atMost);
+        Assert.Equal(AddressAssignments.HeldAtMost, atMost);
         Holds++;
         if (KernelFault is { } fault)
             throw fault;
@@ -165,7 +165,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
     {
         var log = new AgentLog(NullLogger.Instance);
         var fold = await FoldAsync(nodes.Where(n => n != Self));
-        Decide(new AddressPlaces.Command.Sync(ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty,
+        Decide(new AddressAssignments.Command.Sync(ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty,
             nodes.ToImmutableSortedDictionary(n => new NodeName(n), _ => (string?)null)));
         Hear();
         Watch = new AddressWatch(new NodeName(Self), this, this, () => HasSwitch, fold, time, log);
@@ -196,7 +196,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressPlaces, IMachin
 
     private static IpAddress AddressOf(string node) => IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"172.30.0.{node[0] - 'a' + 1}"));
 
-    private IEnumerable<string> Decide(AddressPlaces.Command command)
+    private IEnumerable<string> Decide(AddressAssignments.Command command)
     {
         var accepted = Assert.IsType<Decision.Accepted>(Entity.Decide(Stored, command, time.GetUtcNow()));
         Stored = accepted.Events.Aggregate(Stored, Entity.Evolve);

@@ -93,11 +93,11 @@ public sealed class VirtualIpSpeakerTests
     {
         public IpAddress[] Announced { get; private set; } = [];
 
-        public ImmutableArray<IpAddress> Select(AddressPlaces.State places, NodeName node) => [.. places.Places.Keys];
+        public ImmutableArray<IpAddress> Select(AddressAssignments.State places, NodeName node) => [.. places.Places.Keys];
 
         public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => Task.FromResult(Announced.ToImmutableArray());
 
-        public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressPlaces.State? places, CancellationToken cancellationToken)
+        public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? places, CancellationToken cancellationToken)
         {
             Announced = [.. addresses];
             return Task.CompletedTask;

@@ -41,12 +41,12 @@ internal sealed class LinuxMachineBench : MachineBench
 
     public override IMachineProbe Probe => _probe;
 
-    public override IFloatingAddresses NewAddresses() => NewAddresses(TimeProvider.System);
+    public override IVirtualIpDriver NewAddresses() => NewAddresses(TimeProvider.System);
 
     /// <param name="time">By which announcements are repeated.</param>
-    public IFloatingAddresses NewAddresses(TimeProvider time)
+    public IVirtualIpDriver NewAddresses(TimeProvider time)
     {
-        var addresses = Run(() => new LinuxFloatingAddresses([Own], time, _failed));
+        var addresses = Run(() => new LinuxVirtualIpDriver([Own], time, _failed));
         _agents.Add(addresses);
         return addresses;
     }

@@ -69,7 +69,7 @@ public sealed class EgressFlowsTests
             var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network, Cidr.Parse("10.96.0.0/12")));
             foreach (var (name, host) in new[] { ("a", 11), ("b", 12), ("c", 13), ("d", 14), ("e", 15) })
                 state = state.WithPod(name, host, [IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"10.244.1.{host}"))]);
-            ImmutableArray<EgressWay> ways = [Way(7, "192.0.2.7", peer), Way(8, "192.0.2.8", node), Way(9, "192.0.2.9", null)];
+            ImmutableArray<EgressPath> ways = [Way(7, "192.0.2.7", peer), Way(8, "192.0.2.8", node), Way(9, "192.0.2.9", null)];
             return state.With(state.Egress.Apply(change with { Ways = ways })) with
             {
                 Agent = new NodeEvent.AgentStarted(node, "uid", 1, "0.1.0", "boot", true),
@@ -175,7 +175,7 @@ public sealed class EgressFlowsTests
     private static EgressChanged Change(ImmutableArray<(string Pod, int? Number)> pods) => new("test", [], [],
         [.. pods.Select(p => new PodEgress(new PodRef("default", p.Pod, $"uid-{p.Pod}"), p.Number is { } n ? new EgressNumber((ushort)n) : null))], []);
 
-    private static EgressWay Way(int number, string address, NodeName? node) => new(
+    private static EgressPath Way(int number, string address, NodeName? node) => new(
         new EgressNumber((ushort)number), string.Create(CultureInfo.InvariantCulture, $"e{number}"), [new EgressExit(IpAddress.Parse(address), node)]);
 
     private static string Pod(int host, string to) => string.Create(CultureInfo.InvariantCulture,

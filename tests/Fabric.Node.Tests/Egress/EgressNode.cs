@@ -85,7 +85,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     /// <param name="number">Also says how old the object is.</param>
     public void Put(string name, int number, string pods, string? holder = "node-b")
     {
-        _objects[name] = new EgressObject(new EgressWay(new EgressNumber((ushort)number), name,
+        _objects[name] = new EgressObject(new EgressPath(new EgressNumber((ushort)number), name,
             [new EgressExit(IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"192.0.2.{number}")), holder is null ? null : new NodeName(holder))]),
             PeerSelector.Parse(pods).Scope!, DateTimeOffset.UnixEpoch.AddSeconds(number));
         Changes.Raise();

@@ -140,12 +140,12 @@ public sealed class AdminServerTests
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
 
-        var known = KnownPlaces.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressPlaces + "?after=6"));
-        var same = KnownPlaces.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressPlaces + "?after=7"));
-        using var wrong = await client.GetAsync(VirtualIpPaths.AddressPlaces + "?after=-1");
+        var known = KnownAssignments.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressAssignments + "?after=6"));
+        var same = KnownAssignments.Parse(await client.GetByteArrayAsync(VirtualIpPaths.AddressAssignments + "?after=7"));
+        using var wrong = await client.GetAsync(VirtualIpPaths.AddressAssignments + "?after=-1");
 
         Assert.Equal((7, new NodeName("node-a")), (known.SequenceNr, known.State!.Places[IpAddress.Parse("192.0.2.65")].Node));
-        Assert.Equal(new KnownPlaces(7, null), same);
+        Assert.Equal(new KnownAssignments(7, null), same);
         Assert.Equal(HttpStatusCode.BadRequest, wrong.StatusCode);
     }
 
@@ -386,6 +386,6 @@ public sealed class AdminServerTests
     {
         public ChangeSignal ClusterChanges { get; } = new();
 
-        public NodeFacts Read() => throw new InvalidOperationException("broken");
+        public AgentStatus Read() => throw new InvalidOperationException("broken");
     }
 }

@@ -42,7 +42,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     /// <summary>What node-b is.</summary>
     public MemberState SecondState { get; set; } = MemberState.Unreachable;
 
-    public UpgradeFacts? Upgrade { get; set; } = new(FormatLevel.First, IsFinal: false, ["node-b (unreachable)"], TimeSpan.FromHours(72), null);
+    public UpgradeStatus? Upgrade { get; set; } = new(FormatLevel.First, IsFinal: false, ["node-b (unreachable)"], TimeSpan.FromHours(72), null);
 
     /// <summary>What BFD says.</summary>
     public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
@@ -81,11 +81,11 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
         return Task.FromResult(Outcome);
     }
 
-    public NodeFacts Read() => new(
+    public AgentStatus Read() => new(
         Start.AddSeconds(75),
         new AgentIdentity(Name, "5ad1ca3e", 7, "0.1.0", Start),
         Readiness, State, true, true, "3.1.0", State.Ordering - 1, [.. Plan], Paths, Actors, 3,
-        new ClusterFacts("sqlite:/var/lib/fabric/cluster.db", true, Start.AddSeconds(74.5), new NodeName("node-b"), false,
+        new ClusterStatus("sqlite:/var/lib/fabric/cluster.db", true, Start.AddSeconds(74.5), new NodeName("node-b"), false,
         [
             Member("node-a", 1, MemberState.Up, "its lease is renewed", 1),
             Member("node-b", 2, SecondState, "its lease ran out", 60),
@@ -114,17 +114,18 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     }.Aggregate(new ClusterAddresses().Initial, new ClusterAddresses().Evolve);
 
     /// <summary>One address has moved, because its node failed. Another one is at no node: its Service has no endpoint.</summary>
-    internal static AddressPlaces.State Places { get; } = new AddressPlaceEvent[]
+    internal static AddressAssignments.State Places { get; } = new AssignmentEvent[]
     {
-        new AddressPlaceEvent.AddressNodesChanged([new NodeName("node-a"), new NodeName("node-b")], [new BarredNode(new NodeName("node-c"), "it is drained")], []),
-        new AddressPlaceEvent.AddressNodeFailed(new NodeName("node-b"), "its machine has not answered node node-a for 2.6 s", Start.AddSeconds(60)),
-        new AddressPlaceEvent.AddressesPlaced([new PlacedAddress(IpAddress.Parse("192.0.2.65"), new NodeName("node-a"))],
+        new AssignmentEvent.AddressNodesChanged([new NodeName("node-a"), new NodeName("node-b")], [new BarredNode(new NodeName("node-c"), "it is drained")],
+            []),
+        new AssignmentEvent.AddressNodeFailed(new NodeName("node-b"), "its machine has not answered node node-a for 2.6 s", Start.AddSeconds(60)),
+        new AssignmentEvent.AddressesAssigned([new AssignedAddress(IpAddress.Parse("192.0.2.65"), new NodeName("node-a"))],
             "node node-b can't: its machine has not answered node node-a for 2.6 s", Start.AddSeconds(60)),
-        new AddressPlaceEvent.AddressesPlaced([new PlacedAddress(IpAddress.Parse("192.0.2.67"), null, [])],
+        new AssignmentEvent.AddressesAssigned([new AssignedAddress(IpAddress.Parse("192.0.2.67"), null, [])],
             "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint", Start.AddSeconds(2)),
-    }.Aggregate(new AddressPlaces().Initial, new AddressPlaces().Evolve);
+    }.Aggregate(new AddressAssignments().Initial, new AddressAssignments().Evolve);
 
-    private static AddressHolder Service(string ns, string name) => new("Service", ns, name, $"uid-{name}");
+    private static AddressOwner Service(string ns, string name) => new("Service", ns, name, $"uid-{name}");
 
     private static VirtualNetworks.Network Blue { get; } = new(
         new NetworkName("blue"), new Vni(4096),

@@ -6,7 +6,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.Node.Tests;
 
 /// <summary>Finds of any policy that it would cut one connection, and free a pod.</summary>
-public sealed class SampleTrials : IPolicyTrials
+public sealed class SampleTrials : IPolicyDryRun
 {
     public Task<PolicyTestAnswer> TestAsync(
         ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken)

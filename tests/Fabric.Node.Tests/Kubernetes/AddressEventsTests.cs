@@ -94,7 +94,7 @@ public sealed class AddressEventsTests
     {
         private readonly SimulatedTime _time;
         private ClusterAddresses.State _addresses = new ClusterAddresses().Initial;
-        private AddressPlaces.State _places = new AddressPlaces().Initial;
+        private AddressAssignments.State _places = new AddressAssignments().Initial;
         private CancellationTokenSource _ending = new();
         private Task _running;
 
@@ -108,7 +108,7 @@ public sealed class AddressEventsTests
 
         public void Give(string service, params string[] addresses)
         {
-            var holder = new AddressHolder("Service", "default", service, $"uid-{service}");
+            var holder = new AddressOwner("Service", "default", service, $"uid-{service}");
             foreach (var address in addresses)
             {
                 _addresses = new ClusterAddresses().Evolve(
@@ -119,8 +119,8 @@ public sealed class AddressEventsTests
         public void Place(string? node, string reason, params string[] addresses)
         {
             var at = node is null ? (NodeName?)null : new NodeName(node);
-            _places = new AddressPlaces().Evolve(_places, new AddressPlaceEvent.AddressesPlaced(
-                [.. addresses.Select(a => new PlacedAddress(IpAddress.Parse(a), at))], reason, _time.GetUtcNow()));
+            _places = new AddressAssignments().Evolve(_places, new AssignmentEvent.AddressesAssigned(
+                [.. addresses.Select(a => new AssignedAddress(IpAddress.Parse(a), at))], reason, _time.GetUtcNow()));
         }
 
         public Task PassAsync(int seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), _time);

@@ -84,7 +84,7 @@ public sealed class NodeNetworkReportTests
     [Fact]
     public void It_has_the_conditions_of_features()
     {
-        ObjectCondition Last(NodeFacts facts) => Report(facts).Conditions[^1];
+        ObjectCondition Last(AgentStatus facts) => Report(facts).Conditions[^1];
         Assert.Equal("ClusterStore", Last(Facts()).Type);
         var there = Last(Facts().WithObjectCondition(new("Installed", true, "Written", "/usr/lib/cni/fabric-cni")));
         Assert.Equal(("Installed", "True", "Written", "/usr/lib/cni/fabric-cni"), (there.Type, there.Status, there.Reason, there.Message));
@@ -95,7 +95,7 @@ public sealed class NodeNetworkReportTests
     public void It_says_that_the_connection_tracker_fills_up_while_it_does()
     {
         ObjectCondition Last(long tracked) =>
-            Report(Facts() with { Tracker = new TrackerLoad("system", [new ConntrackLimit(null, tracked, 100)]) }).Conditions[^1];
+            Report(Facts() with { Tracker = new ConntrackLoad("system", [new ConntrackLimit(null, tracked, 100)]) }).Conditions[^1];
         Assert.Equal("ClusterStore", Last(50).Type);
         Assert.Equal(("ConnectionPressure", "True", "TrackerNearlyFull"), (Last(95).Type, Last(95).Status, Last(95).Reason));
         Assert.Equal("TrackerFull", Last(100).Reason);
@@ -104,10 +104,10 @@ public sealed class NodeNetworkReportTests
     [Fact]
     public void It_says_whether_the_agents_reach_each_other()
     {
-        (string, string?, string?)? Agents(RemotingFacts? remoting) =>
+        (string, string?, string?)? Agents(RemotingStatus? remoting) =>
             Report(Facts() with { Remoting = remoting }).Conditions.FirstOrDefault(c => c.Type == "AgentsReachable") is { } c ? (c.Status, c.Reason, c.Message) : null;
-        AgentSighting Seen(string node, params ImmutableArray<string> from) => new(node, Akka.Actor.Address.AllSystems, 0, true, "up", from, Start);
-        var here = new RemotingFacts(new IPEndPoint(IPAddress.Loopback, 9442), 0, true, null, [Seen("node-a"), Seen("node-b")]);
+        AgentObservation Seen(string node, params ImmutableArray<string> from) => new(node, Akka.Actor.Address.AllSystems, 0, true, "up", from, Start);
+        var here = new RemotingStatus(new IPEndPoint(IPAddress.Loopback, 9442), 0, true, null, [Seen("node-a"), Seen("node-b")]);
 
         Assert.Null(Agents(null));
         Assert.Equal("True", Agents(here)!.Value.Item1);
@@ -119,11 +119,12 @@ public sealed class NodeNetworkReportTests
         Assert.Equal("Connected", Agents(here with { IsUp = false, Seat = null, Members = [], IsHeard = true })!.Value.Item2);
     }
 
-    private NodeNetworkStatus Report(NodeFacts facts) => NodeNetworkReport.Of(facts, _node, null);
+    private NodeNetworkStatus Report(AgentStatus facts) => NodeNetworkReport.Of(facts, _node, null);
 
-    internal static NodeFacts Facts(params ImmutableArray<MemberView> members) => new(Start, new AgentIdentity(new NodeName("node-a"), "uid-a", 1, "1.0", Start),
+    internal static AgentStatus Facts(params ImmutableArray<MemberView> members) =>
+        new(Start, new AgentIdentity(new NodeName("node-a"), "uid-a", 1, "1.0", Start),
         Readiness.Ready, NodeState.Initial with { PodCidrs = [Cidr.Parse("10.244.1.0/24")] }, true, true, null, 0, [],
-        ImmutableSortedDictionary<NodeName, BfdStatus>.Empty, [], 0, new ClusterFacts("kubernetes:", true, Start, null, false, members, [], [], []));
+        ImmutableSortedDictionary<NodeName, BfdStatus>.Empty, [], 0, new ClusterStatus("kubernetes:", true, Start, null, false, members, [], [], []));
 
     private static MemberView Member(string name, MemberState state) => new(new NodeName(name), state, Start, "reason", 1, $"uid-{name}",
         [IpAddress.Parse("192.0.2.7")], "1.0", [], false, false);

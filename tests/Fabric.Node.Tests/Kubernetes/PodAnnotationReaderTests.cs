@@ -17,7 +17,7 @@ public sealed class PodAnnotationReaderTests
     [Fact]
     public void A_pod_that_the_watch_knows_costs_no_request() => Run(async bench =>
     {
-        bench.Pods.Add(new PodNote("default", "a-1", "uid-1", null, new PodAnnotations(null, Mac, null)));
+        bench.Pods.Add(new PodSummary("default", "a-1", "uid-1", null, new PodAnnotations(null, Mac, null)));
         var read = bench.Reader.ReadAsync(new PodRef("default", "a-1", "uid-1"), default);
         Assert.True(read.IsCompleted);
         Assert.Equal(Mac, (await read).Mac);
@@ -36,7 +36,7 @@ public sealed class PodAnnotationReaderTests
     public void Another_pod_of_the_same_name_is_not_it() => Run(async bench =>
     {
         var pod = await bench.MakePodAsync(Mac);
-        bench.Pods.Add(new PodNote("default", pod.Name, pod.Uid, null, new PodAnnotations(null, Mac, null)));
+        bench.Pods.Add(new PodSummary("default", pod.Name, pod.Uid, null, new PodAnnotations(null, Mac, null)));
         Assert.Same(PodAnnotations.None, await bench.Reader.ReadAsync(pod with { Uid = "another" }, default));
         Assert.Same(PodAnnotations.None, await bench.Reader.ReadAsync(new PodRef("default", "gone", "uid-9"), default));
         Assert.Equal(Mac, (await bench.Reader.ReadAsync(pod with { Uid = "" }, default)).Mac);
@@ -45,7 +45,7 @@ public sealed class PodAnnotationReaderTests
     [Fact]
     public void A_static_pod_is_known_by_the_uid_that_its_mirror_names() => Run(async bench =>
     {
-        bench.Pods.Add(new PodNote("default", "a-1", "uid-1", "5eed", new PodAnnotations(null, Mac, null)));
+        bench.Pods.Add(new PodSummary("default", "a-1", "uid-1", "5eed", new PodAnnotations(null, Mac, null)));
         Assert.Equal(Mac, (await bench.Reader.ReadAsync(new PodRef("default", "a-1", "5eed"), default)).Mac);
     });
 
@@ -66,11 +66,11 @@ public sealed class PodAnnotationReaderTests
         bench.Reader.AttachedUnread(pod, plain with { Annotations = AnnotationUse.Unread });
         bench.Reader.AttachedUnread(pod with { Name = "a-2" }, plain);
         bench.Reader.AttachedUnread(pod with { Name = "a-3" }, Plain($"MAC={Mac}"));
-        bench.Pods.Add(new PodNote("default", "a-2", "uid-1", null, PodAnnotations.None));
-        bench.Pods.Add(new PodNote("default", "a-3", "uid-1", null, new PodAnnotations(null, "overruled", null)));
-        bench.Pods.Add(new PodNote("default", "a-4", "uid-1", null, new PodAnnotations(null, Mac, null)));
+        bench.Pods.Add(new PodSummary("default", "a-2", "uid-1", null, PodAnnotations.None));
+        bench.Pods.Add(new PodSummary("default", "a-3", "uid-1", null, new PodAnnotations(null, "overruled", null)));
+        bench.Pods.Add(new PodSummary("default", "a-4", "uid-1", null, new PodAnnotations(null, Mac, null)));
         Assert.Empty(bench.Ignored);
-        var note = new PodNote("default", "a-1", "uid-1", null, new PodAnnotations(null, Mac, null));
+        var note = new PodSummary("default", "a-1", "uid-1", null, new PodAnnotations(null, Mac, null));
         bench.Pods.Add(note);
         bench.Pods.Add(note);
         Assert.Equal(pod, Assert.Single(bench.Ignored));
@@ -88,13 +88,13 @@ public sealed class PodAnnotationReaderTests
 
     private sealed class Pods : IKnownPods
     {
-        private readonly Dictionary<(string, string), PodNote> _notes = [];
+        private readonly Dictionary<(string, string), PodSummary> _notes = [];
 
-        public Action<PodNote>? Changed { get; set; }
+        public Action<PodSummary>? Changed { get; set; }
 
-        public PodNote? Find(string ns, string name) => _notes.GetValueOrDefault((ns, name));
+        public PodSummary? Find(string ns, string name) => _notes.GetValueOrDefault((ns, name));
 
-        public void Add(PodNote note)
+        public void Add(PodSummary note)
         {
             _notes[(note.Namespace, note.Name)] = note;
             Changed?.Invoke(note);

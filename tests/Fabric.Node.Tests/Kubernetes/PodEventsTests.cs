@@ -130,13 +130,13 @@ public sealed class PodEventsTests
     public void What_does_not_fit_is_dropped_oldest_first_and_counted() => Run(async (events, api, time) =>
     {
         api.Faults.Enqueue(ApiFault.Unreachable);
-        for (var i = 0; i < PodEvents.MostSeries + 10; i++)
+        for (var i = 0; i < PodEvents.MaxSeries + 10; i++)
         {
             events.Answered(Call(101, "x", pod: new PodRef("default", $"p{i}", $"u{i}")));
             if (i % 100 == 0)
                 await Task.Delay(TimeSpan.FromMilliseconds(1), time);
         }
-        while ((await EventsAsync(api)).Length < PodEvents.MostSeries)
+        while ((await EventsAsync(api)).Length < PodEvents.MaxSeries)
             await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.DoesNotContain(await EventsAsync(api), e => e.InvolvedObject.Name == "p1");
         Assert.Contains("\nfabric_pod_events_dropped_total 10\n", await MetricsTests.TextAsync(api.Metrics), StringComparison.Ordinal);

@@ -9,7 +9,7 @@ namespace Fabric.Node.Tests.Kubernetes;
 public sealed class PodsLeftBehindTests
 {
     private readonly List<string> _warnings = [];
-    private IEnumerable<PodNote>? _pods;
+    private IEnumerable<PodSummary>? _pods;
 
     [Fact]
     public void A_running_pod_without_an_attachment_is_named_until_it_is_deleted()
@@ -26,7 +26,7 @@ public sealed class PodsLeftBehindTests
         Assert.Empty(left.Names([]));
     }
 
-    private static PodNote Pod(string name, bool hostNetwork = false, string phase = "Running", string? ip = "10.244.0.9", bool isEnding = false) =>
-        PodNote.Of(new PodObject(new ObjectMeta(name, "default", $"uid-{name}", DeletionTimestamp: isEnding ? DateTimeOffset.UnixEpoch : null),
+    private static PodSummary Pod(string name, bool hostNetwork = false, string phase = "Running", string? ip = "10.244.0.9", bool isEnding = false) =>
+        PodSummary.Of(new PodObject(new ObjectMeta(name, "default", $"uid-{name}", DeletionTimestamp: isEnding ? DateTimeOffset.UnixEpoch : null),
             new PodSpec("node-a", hostNetwork), new PodStatus(phase, ip)));
 }

@@ -29,7 +29,7 @@ public sealed class PolicyVerdictTests
         for (var step = 0; step < 60; step++)
         {
             state = random.Change(state);
-            var (tables, judge) = (TablesOf(plan, state), new PolicyJudge(state));
+            var (tables, judge) = (TablesOf(plan, state), new PolicyEvaluator(state));
             for (var i = 0; i < 60; i++)
             {
                 var connection = random.Connection();
@@ -81,7 +81,7 @@ public sealed class PolicyVerdictTests
                 || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, connection.Network)) is not { } policies
                 || !(direction == PolicyDirection.Egress ? policies.IsEgressIsolated : policies.IsIngressIsolated))
                 continue;
-            var rule = new Fabric.Policy.PolicyJudge(state.Policies).Judge(policies, direction, asked)
+            var rule = new Fabric.Policy.PolicyEvaluator(state.Policies).Evaluate(policies, direction, asked)
                 is { Outcome: Fabric.Policy.PolicyOutcome.Accepted } ruling
                 ? ruling.Rule!.Id : 0;
             var counted = (uint)trace.Steps[^1].Before[field];
@@ -105,7 +105,7 @@ public sealed class PolicyVerdictTests
             state = random.Change(state);
             if (step % 4 != 3)
                 continue;
-            var judge = new PolicyJudge(state);
+            var judge = new PolicyEvaluator(state);
             await scratch.AddBridgeAsync($"br{step}", [new PortSpec($"out{step}") { OfPortRequest = 9 }], TablesOf(plan, state).All, deadline.Token);
             for (var i = 0; i < 40; i++)
             {
@@ -130,7 +130,7 @@ public sealed class PolicyVerdictTests
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         await using var scratch = await ScratchSwitch.StartAsync(
             Directory.CreateTempSubdirectory("fab-t-pol-").FullName, TimeProvider.System, deadline.Token);
-        var rules = Enumerable.Range(1, RulePlace.RulesOfOnePriority - 1)
+        var rules = Enumerable.Range(1, RulePosition.RulesOfOnePriority - 1)
             .Select(id => PolicyStates.Rule((uint)id, PolicyDirection.Ingress, [id == 1 ? "many" : "few"], new PortRange(PortRange.Tcp, 80))).ToArray();
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]).With(new PoliciesChanged("a", [.. rules], [],
             [new PeerSetChanged("many", [.. Enumerable.Range(0, 10_000).Select(PeerAt)], []), new PeerSetChanged("few", [PeerAt(7)], [])], [],

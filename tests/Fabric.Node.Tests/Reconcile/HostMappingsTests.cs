@@ -58,7 +58,7 @@ public sealed class HostMappingsTests
     [Fact]
     public void No_two_frontends_have_the_same_portal()
     {
-        uint[] ids = [1, 2, 32_767, 32_768, 32_769, 65_536, 500_000, ServiceFrontend.MostId];
+        uint[] ids = [1, 2, 32_767, 32_768, 32_769, 65_536, 500_000, ServiceFrontend.MaxId];
         var portals = ids.SelectMany(id => new[] { false, true }.Select(isRestricted => (s_web with { Id = id }).Portal(isRestricted))).ToArray();
         Assert.Distinct(portals);
         Assert.All(portals, p => Assert.True(ServicePortal.Link(false).Contains(p.Address) && p.Port >= 32_768));

@@ -70,15 +70,15 @@ public sealed class AgentClusterTests : ClusterBench
         // It accepts connections, and says nothing.
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        var member = new SeatRecord("node-0", "i", $"akka.ssl.tcp://fabric@{silent.LocalEndpoint}", 1, 7);
-        var record = JsonSerializer.SerializeToUtf8Bytes(member, RemotingJson.Default.SeatRecord);
+        var member = new SlotRecord("node-0", "i", $"akka.ssl.tcp://fabric@{silent.LocalEndpoint}", 1, 7);
+        var record = JsonSerializer.SerializeToUtf8Bytes(member, RemotingJson.Default.SlotRecord);
         var alive = Assert.IsType<LeaseOutcome.Done>(
-            await Store.PutLeaseAsync(SeatRecord.LeaseName(0), record, Wait.Deadline, 0, CancellationToken.None));
+            await Store.PutLeaseAsync(SlotRecord.LeaseName(0), record, Wait.Deadline, 0, CancellationToken.None));
 
         var agents = await StartAsync(3);
         using var joining = await silent.AcceptTcpClientAsync().WaitAsync(Wait.Deadline);
         Assert.IsType<LeaseOutcome.Done>(
-            await Store.PutLeaseAsync(SeatRecord.LeaseName(0), record, Lease, alive.Version, CancellationToken.None));
+            await Store.PutLeaseAsync(SlotRecord.LeaseName(0), record, Lease, alive.Version, CancellationToken.None));
 
         await AssertOneAsync(agents);
         Assert.Equal(8, agents[0].Cluster.Status.Epoch);

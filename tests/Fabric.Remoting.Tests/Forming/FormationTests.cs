@@ -29,7 +29,7 @@ public sealed class FormationTests
     public void A_member_is_joined_whatever_else_there_is()
     {
         Founded(1, "a");
-        Seated(3, new SeatRecord("b", "i", AddressB, 1, 1));
+        Seated(3, new SlotRecord("b", "i", AddressB, 1, 1));
 
         Assert.Equal(AddressB, Assert.Single(Assert.IsType<Formation.Step.Join>(Decide("a")).Members));
         Assert.Equal(AddressB, Assert.Single(Assert.IsType<Formation.Step.Join>(Decide("c")).Members));
@@ -39,8 +39,8 @@ public sealed class FormationTests
     public void The_first_part_of_a_cluster_that_has_come_apart_is_joined_by_the_first_seat()
     {
         Founded(1, "a");
-        Seated(3, new SeatRecord("c", "i", AddressB, 1, 1));
-        Seated(2, new SeatRecord("b", "i", AddressA, 1, 1));
+        Seated(3, new SlotRecord("c", "i", AddressB, 1, 1));
+        Seated(2, new SlotRecord("b", "i", AddressA, 1, 1));
 
         var join = Formation.Decide(Look(), "d", 0, joinsFirstPart: true);
 
@@ -70,7 +70,7 @@ public sealed class FormationTests
     public void A_member_that_is_silent_is_believed_for_the_time_of_a_lease()
     {
         Founded(1, "a");
-        Seated(0, new SeatRecord("a", "i", AddressA, 1, 1));
+        Seated(0, new SlotRecord("a", "i", AddressA, 1, 1));
 
         _time.Advance(Duration - TimeSpan.FromMilliseconds(1));
         Assert.IsType<Formation.Step.Join>(Decide("b"));
@@ -82,7 +82,7 @@ public sealed class FormationTests
     public void A_member_of_an_older_cluster_leaves_it_and_is_not_joined()
     {
         Founded(2, "b");
-        Seated(0, new SeatRecord("a", "i", AddressA, 1, 1));
+        Seated(0, new SlotRecord("a", "i", AddressA, 1, 1));
 
         Assert.Equal(new Formation.Step.Leave(2), Decide("a", epoch: 1));
         Assert.IsType<Formation.Step.Stay>(Decide("c"));
@@ -91,7 +91,7 @@ public sealed class FormationTests
     [Fact]
     public void A_lost_founding_record_does_not_begin_a_second_count()
     {
-        Seated(0, new SeatRecord("a", "i", AddressA, 1, 6));
+        Seated(0, new SlotRecord("a", "i", AddressA, 1, 6));
 
         Assert.IsType<Formation.Step.Stay>(Decide("a", epoch: 6));
         _time.Advance(Duration);
@@ -102,23 +102,23 @@ public sealed class FormationTests
     public void What_this_version_can_t_read_is_left_alone_while_it_lives()
     {
         Founded(1, "x");
-        Write(SeatRecord.LeaseName(0), "later"u8.ToArray());
-        Seated(1, new SeatRecord("b", "i", "nowhere", 1, 1));
+        Write(SlotRecord.LeaseName(0), "later"u8.ToArray());
+        Seated(1, new SlotRecord("b", "i", "nowhere", 1, 1));
 
         Assert.IsType<Formation.Step.Stay>(Decide("a"));
-        Assert.Null(new SeatPlan(2, 2).Choose(Look(), "a"));
+        Assert.Null(new MemberSlotSelector(2, 2).Choose(Look(), "a"));
     }
 
     [Fact]
     public void A_hundred_agents_take_a_hundred_seats_and_the_next_has_none()
     {
-        var plan = new SeatPlan(100, 7);
+        var plan = new MemberSlotSelector(100, 7);
         for (var n = 0; n < 100; n++)
         {
             var (number, version) = plan.Choose(Look(), $"node-{n}")!.Value;
             Assert.Equal(n < 7, plan.IsControl(number));
             Assert.Equal(0, version);
-            Seated(number, new SeatRecord($"node-{n}", "i"));
+            Seated(number, new SlotRecord($"node-{n}", "i"));
         }
 
         Assert.Equal(100, Look().Seats.Length);
@@ -130,10 +130,10 @@ public sealed class FormationTests
     [Fact]
     public void An_agent_returns_to_its_own_seat()
     {
-        var plan = new SeatPlan(100, 7);
-        Seated(50, new SeatRecord("a", "i"));
+        var plan = new MemberSlotSelector(100, 7);
+        Seated(50, new SlotRecord("a", "i"));
         for (var seat = 0; seat < 7; seat++)
-            Seated(seat, new SeatRecord($"control-{seat}", "i"));
+            Seated(seat, new SlotRecord($"control-{seat}", "i"));
 
         Assert.Equal(50, plan.Choose(Look(), "a")?.Number);
     }
@@ -141,12 +141,12 @@ public sealed class FormationTests
     [Fact]
     public void One_member_takes_a_control_seat_that_nobody_has_any_longer()
     {
-        var plan = new SeatPlan(100, 2);
-        Seated(1, new SeatRecord("gone", "i"));
+        var plan = new MemberSlotSelector(100, 2);
+        Seated(1, new SlotRecord("gone", "i"));
         _time.Advance(Duration);
-        Seated(0, new SeatRecord("a", "i"));
-        Seated(8, new SeatRecord("b", "i"));
-        Seated(9, new SeatRecord("c", "i"));
+        Seated(0, new SlotRecord("a", "i"));
+        Seated(8, new SlotRecord("b", "i"));
+        Seated(9, new SlotRecord("c", "i"));
 
         Assert.False(plan.MovesUp(Look(), 0, "a"));
         Assert.True(plan.MovesUp(Look(), 8, "b"));
@@ -158,9 +158,9 @@ public sealed class FormationTests
     [Fact]
     public void The_cluster_is_where_the_first_seat_is()
     {
-        Seated(3, new SeatRecord("c", "i", AddressB, 1, 4));
-        Seated(1, new SeatRecord("a", "i", AddressA, 1, 4));
-        Seated(0, new SeatRecord("old", "i", AddressB, 1, 3));
+        Seated(3, new SlotRecord("c", "i", AddressB, 1, 4));
+        Seated(1, new SlotRecord("a", "i", AddressA, 1, 4));
+        Seated(0, new SlotRecord("old", "i", AddressB, 1, 3));
 
         Assert.False(Formation.IsElsewhere(Look(), 4, ["a", "b"]));
         Assert.True(Formation.IsElsewhere(Look(), 4, ["b", "c"]));
@@ -171,13 +171,13 @@ public sealed class FormationTests
 
     private Formation.Step Decide(string node, long epoch = 0) => Formation.Decide(Look(), node, epoch);
 
-    private ClusterLook Look() => ClusterLook.Of(_observer.Look());
+    private ClusterSnapshot Look() => ClusterSnapshot.Of(_observer.Look());
 
     private void Founded(long epoch, string node) => Write(FoundingRecord.LeaseName,
         JsonSerializer.SerializeToUtf8Bytes(new FoundingRecord(epoch, node), RemotingJson.Default.FoundingRecord));
 
-    private void Seated(int seat, SeatRecord record) =>
-        Write(SeatRecord.LeaseName(seat), JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SeatRecord));
+    private void Seated(int seat, SlotRecord record) =>
+        Write(SlotRecord.LeaseName(seat), JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SlotRecord));
 
     private void Write(string name, byte[] value) =>
         _observer.Apply(new LeaseChanges(false, [new LeaseChange(name, new Lease(name, ++_version, Duration, value))]));

@@ -25,7 +25,7 @@ public sealed class MembersTests : ClusterBench
         await AssertOneAsync(agents);
         agents[2].Kill();
 
-        var (cluster, silent) = (agents[0].Cluster, default(AgentSighting));
+        var (cluster, silent) = (agents[0].Cluster, default(AgentObservation));
         await Wait.UntilAsync(() => (silent = cluster.Members.FirstOrDefault(m => m.Node == "node-3")) is not { IsReachable: true }, () => $"{silent}");
         Assert.True(silent is null || silent.UnreachableFrom.All(n => n is "node-1" or "node-2"), $"{silent}");
         await Wait.UntilAsync(() => cluster.Members.Length == 2, () => string.Join(", ", cluster.Members));

@@ -138,7 +138,7 @@ public sealed class RunningClusterTests : ClusterBench
         var (leaving, _) = await PortFixture.StartAsync(await TestPeer.CertificatesAsync(Store, node: "node-0"),
             Echo.Options with { Overrides = Settings("akka.cluster { leader-actions-interval = 1h, allow-weakly-up-members = off }") });
         leaving.Cluster.Join(leaving.Cluster.SelfAddress);
-        var seat = new SeatRecord("node-0", "i", leaving.Cluster.SelfAddress.ToString(), leaving.Cluster.SelfUniqueAddress.Uid, 1);
+        var seat = new SlotRecord("node-0", "i", leaving.Cluster.SelfAddress.ToString(), leaving.Cluster.SelfUniqueAddress.Uid, 1);
         var version = await SeatAsync(seat, 0);
         using var reserved = new ReservedPort();
         var port = reserved.Number;
@@ -146,7 +146,7 @@ public sealed class RunningClusterTests : ClusterBench
         var late = await StartAsync("node-3", port);
         await Wait.UntilAsync(() => leaving.Cluster.State.Members.Any(m => m.Address.Port == port), () => Story([late]));
 
-        await SeatAsync(new SeatRecord("node-0", "i"), version);
+        await SeatAsync(new SlotRecord("node-0", "i"), version);
         await leaving.DisposeAsync();
         Network.Heal();
 
@@ -206,10 +206,10 @@ public sealed class RunningClusterTests : ClusterBench
     }
 
     /// <returns>The version of the last seat's lease.</returns>
-    private async Task<long> SeatAsync(SeatRecord record, long version)
+    private async Task<long> SeatAsync(SlotRecord record, long version)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SeatRecord);
-        var outcome = await Store.PutLeaseAsync(SeatRecord.LeaseName(99), json, Lease, version, CancellationToken.None);
+        var json = JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SlotRecord);
+        var outcome = await Store.PutLeaseAsync(SlotRecord.LeaseName(99), json, Lease, version, CancellationToken.None);
         return Assert.IsType<LeaseOutcome.Done>(outcome).Version;
     }
 

@@ -33,12 +33,12 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
     {
         foreach (var e in append.Events.Select(e => e.Event))
         {
-            if (e is AddressPlaceEvent.AddressesPlaced placed)
+            if (e is AssignmentEvent.AddressesAssigned placed)
             {
                 foreach (var place in placed.Addresses)
                     _places[place.Address] = (place.Node?.Value, run.Loop.Now);
             }
-            else if (e is AddressPlaceEvent.AddressesLeft left)
+            else if (e is AssignmentEvent.AddressesLeft left)
             {
                 foreach (var address in left.Addresses)
                     _places.Remove(address);
@@ -84,8 +84,8 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
         Note(_stoppedAt, name, !runs, now);
         Note(_wellSince, name, runs && cluster.Network.IsPluggedIn(machine) && cluster.Store.IsReachedBy(name) && machine.Switch.IsRunning
             && !Drained.Contains(name), now);
-        if (!runs && machine.HasPower && !machine.Kernel.FloatingAddresses.IsEmpty)
-            run.Check(now - _stoppedAt[name] <= AddressPlaces.HeldAtMost + Tolerance, $"{name} lets go of its addresses when its agent is down for long");
+        if (!runs && machine.HasPower && !machine.Kernel.VirtualIps.IsEmpty)
+            run.Check(now - _stoppedAt[name] <= AddressAssignments.HeldAtMost + Tolerance, $"{name} lets go of its addresses when its agent is down for long");
     }
 
     private void CheckShared(ILookup<IpAddress, SimulatedMachine> holders, TimeSpan now)
@@ -104,8 +104,8 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
             }
             _sharedSince.TryAdd((address, a, b), now);
             var time = now - _sharedSince[(address, a, b)];
-            run.Check(time <= AddressPlaces.SharedAtMost + Tolerance,
-                $"no two machines answer for one address for longer than {AddressPlaces.SharedAtMost}, but {a} and {b} do for {address}, which is at "
+            run.Check(time <= AddressAssignments.SharedAtMost + Tolerance,
+                $"no two machines answer for one address for longer than {AddressAssignments.SharedAtMost}, but {a} and {b} do for {address}, which is at "
                     + $"{(_places.TryGetValue(address, out var place) ? place.Node : "none")}");
         }
     }
@@ -123,7 +123,7 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
             _silentSince.TryAdd(address, now);
             TimeSpan[] reasons = [_silentSince[address], place.Since, _wellSince.Values.Min()];
             var time = now - reasons.Max();
-            var limit = IsAllThatIsWrong(place.Node, _silentSince[address]) ? AddressPlaces.MovedWithin + Tolerance : AnsweredWithin;
+            var limit = IsAllThatIsWrong(place.Node, _silentSince[address]) ? AddressAssignments.MovedWithin + Tolerance : AnsweredWithin;
             run.Check(time <= limit, $"somebody answers for {address} within {limit}, but it is at {place.Node ?? "no node"}");
         }
     }

@@ -106,7 +106,7 @@ internal sealed class ClusterLedger(SimulationRun run, ImmutableArray<Cidr> clus
     private void CheckReadable(Append append)
     {
         // The last release has no use for these streams, and never reads them.
-        if (append.Stream.Kind is ClusterAddresses.PersistenceKind or AddressPlaces.PersistenceKind or "egress" or "encryption")
+        if (append.Stream.Kind is ClusterAddresses.PersistenceKind or AddressAssignments.PersistenceKind or "egress" or "encryption")
             return;
         var final = append.Events.Select(e => e.Event).OfType<MembershipEvent.UpgradeFinalized>().FirstOrDefault()?.Level ?? _finalLevel;
         foreach (var name in Members.Keys.Where(n => CatalogOf(n).Level >= final))

@@ -24,7 +24,7 @@ internal sealed class KernelState(SimulationRun run)
     public bool AcceptsDirectPackets { get; set; }
 
     /// <summary>The cluster's addresses for which the machine answers now.</summary>
-    public ImmutableArray<IpAddress> FloatingAddresses => run.Loop.Now < _floatingUntil ? [.. _floating] : [];
+    public ImmutableArray<IpAddress> VirtualIps => run.Loop.Now < _floatingUntil ? [.. _floating] : [];
 
     /// <summary>The machine answers for exactly these, until a moment of the world's time.</summary>
     public void Hold(ImmutableArray<IpAddress> floating, TimeSpan until)

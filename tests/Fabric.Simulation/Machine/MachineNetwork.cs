@@ -32,7 +32,7 @@ internal sealed class MachineNetwork
 
     /// <summary>Each floating address that machines answer for now, with these machines. Nobody hears one that is unplugged.</summary>
     public ILookup<IpAddress, SimulatedMachine> Holders() => _machines.Where(m => m.HasPower && IsPluggedIn(m))
-        .SelectMany(m => m.Kernel.FloatingAddresses.Select(a => (Address: a, Machine: m))).ToLookup(h => h.Address, h => h.Machine);
+        .SelectMany(m => m.Kernel.VirtualIps.Select(a => (Address: a, Machine: m))).ToLookup(h => h.Address, h => h.Machine);
 
     /// <summary>A node's agent, if it runs and another machine reaches it.</summary>
     public SimulatedNode? FindAgent(NodeName node, SimulatedMachine asking) =>

@@ -30,7 +30,7 @@ internal sealed class SimulatedMachineBench : MachineBench
 
     public override IMachineProbe Probe { get; }
 
-    public override IFloatingAddresses NewAddresses() => new SimulatedFloatingAddresses(_run, Process, _machine);
+    public override IVirtualIpDriver NewAddresses() => new SimulatedVirtualIpDriver(_run, Process, _machine);
 
     public override void EndOther() => _other.PowerOff();
 

@@ -28,7 +28,7 @@ internal sealed class SimulatedNode : ICniExecutor
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<TaskCompletionSource<CniResultFrame?>> _calls = [];
     private readonly List<SimulatedSandbox> _sandboxes = [];
-    private ClusterPlaces? _places;
+    private ClusterAssignments? _places;
 
     public SimulatedNode(SimulationRun run, SimulatedMachine machine, long incarnation, TimeSpan clockOffset, DiskFaults faults)
     {
@@ -40,7 +40,7 @@ internal sealed class SimulatedNode : ICniExecutor
         Process.Time.Drift = machine.Spec.Drift;
         Journal = new SimulatedJournal(machine.Disk, run.Loop, Process) { Faults = faults, Written = machine.Wrote };
         Kernel = new SimulatedKernel(run, Process, machine);
-        Addresses = new SimulatedFloatingAddresses(run, Process, machine);
+        Addresses = new SimulatedVirtualIpDriver(run, Process, machine);
         Probe = new SimulatedProbe(run, Process, machine);
         Switch = new SimulatedSwitch(run, Process, machine);
         Heard = new ReachableAgents(Process.Time);
@@ -53,7 +53,7 @@ internal sealed class SimulatedNode : ICniExecutor
 
     public SimulatedKernel Kernel { get; }
 
-    public SimulatedFloatingAddresses Addresses { get; }
+    public SimulatedVirtualIpDriver Addresses { get; }
 
     public SimulatedProbe Probe { get; }
 
@@ -115,7 +115,7 @@ internal sealed class SimulatedNode : ICniExecutor
             var core = services.GetRequiredService<NodeCore>();
             await core.LoadAsync(_stopping.Token);
             Core = new RunningCore(services);
-            (Cluster, _places) = (services.GetService<ClusterLink>(), services.GetService<ClusterPlaces>());
+            (Cluster, _places) = (services.GetService<ClusterLink>(), services.GetService<ClusterAssignments>());
             await core.RunAsync(null, () => _ = Process.Run(() => RecoveredAsync(services)), _stopping.Token);
             await Core.Journal.RecordStopAsync("asked to");
         }
@@ -153,7 +153,7 @@ internal sealed class SimulatedNode : ICniExecutor
     {
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
-            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IFloatingAddresses>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
+            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IVirtualIpDriver>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
                 new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
@@ -164,13 +164,13 @@ internal sealed class SimulatedNode : ICniExecutor
     }
 
     /// <summary>As over the agents' own connections.</summary>
-    private async Task<KnownPlaces?> AskAgentAsync(NodeName node, long after, CancellationToken cancellationToken)
+    private async Task<KnownAssignments?> AskAgentAsync(NodeName node, long after, CancellationToken cancellationToken)
     {
         try
         {
             await Task.Delay(_run.Random.UpTo(TimeSpan.FromMilliseconds(5)), Process.Time, cancellationToken);
             if (_machine.Spec.Network.FindAgent(node, _machine)?._places is { } other)
-                return KnownPlaces.Parse(other.Known.ToJson(after));
+                return KnownAssignments.Parse(other.Known.ToJson(after));
             await Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

@@ -25,7 +25,7 @@ internal static class Shards
         ("upgrade", 10, Needs.EarlierAgents, ["*Upgrade", "Checks/DryRun"]),
         ("policies", 15, Needs.None, ["*Policy*", "FlowRecord"]),
         ("services", 15, Needs.None, ["*Service*", "KubeProxy*"]),
-        ("addresses", 15, Needs.None, ["FloatingAddress", "DualStackAddress", "Egress/*"]),
+        ("addresses", 15, Needs.None, ["*VirtualIp", "DualStackAddress", "Egress/*"]),
         ("routing", 15, Needs.None, ["Routing/*"]),
         ("compatibility", 15, Needs.EarlierAgents, ["OvsCni/*", "Multus/*", "Flannel/*", "Linen", "VSwitch*", "FurtherInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),

@@ -70,7 +70,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void A_dropped_file_shows_whom_it_would_cut_off_and_what_to_change()
     {
-        Services.AddSingleton<IPolicyTrials>(new Trials());
+        Services.AddSingleton<IPolicyDryRun>(new Trials());
 
         var page = Drop(Policy);
 
@@ -89,7 +89,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
         return page;
     }
 
-    private sealed class Trials : IPolicyTrials
+    private sealed class Trials : IPolicyDryRun
     {
         public Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
         {

@@ -45,7 +45,7 @@ internal static class EtcdTransport
         ActivityHeadersPropagator = null,
         ConnectTimeout = connectTimeout,
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
-        ConnectCallback = LivelyConnection.ConnectAsync,
+        ConnectCallback = KeepAliveConnection.ConnectAsync,
         SslOptions = new SslClientAuthenticationOptions
         {
             ClientCertificateContext = certificate,

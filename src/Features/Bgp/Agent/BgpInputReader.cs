@@ -14,8 +14,8 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Gathers what a node's BGP configuration follows from. Lives on the event loop.</summary>
-internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterPlaces addresses,
-    ClusterStanding standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
+internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterAssignments addresses,
+    MembershipStatus standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
 {
     /// <summary>A restart of ovs-vswitchd is shorter, and the kernel datapath forwards meanwhile.</summary>
     private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);

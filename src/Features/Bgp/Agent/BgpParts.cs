@@ -16,6 +16,6 @@ internal static class BgpParts
             .AddSingleton(new WatchedPath(options.FrrDirectory))
             .AddSingleton<BgpObjectSource>().AddSingleton<ServiceAddressSource>().AddSingleton<BgpInputReader>()
             .AddPart<BgpReconciler>().AddPart<BgpStatusWriter>()
-            .AddSingleton<BgpStatus>().AddFacts<BgpStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<BgpStatus>());
+            .AddSingleton<BgpStatus>().AddStatus<BgpStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<BgpStatus>());
     }
 }

@@ -3,24 +3,24 @@ using Fabric.Agent.Endpoints;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>BGP in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
-internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) : IFactSource, IMetricSource
+internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) : IStatusSource, IMetricSource
 {
     private const string Condition = BgpFeature.Condition;
 
-    public NodeFacts AddTo(NodeFacts facts)
+    public AgentStatus AddTo(AgentStatus status)
     {
-        var bgp = facts.State.Bgp;
+        var bgp = status.State.Bgp;
         string[] down = [.. bgp.Sessions.Values.Where(s => s is { IsEstablished: false, State: not BgpSession.Unknown }).Select(s => $"the BGP session with {s} is down: {s.Reason}")];
         string[] faults = [.. reconciler.Faults, .. down];
-        return facts.WithConditions([speaker.Warning, .. faults]).WithObjectCondition(faults.Length == 0
+        return status.WithConditions([speaker.Warning, .. faults]).WithObjectCondition(faults.Length == 0
             ? new NodeCondition(Condition, true, "Established", $"{bgp.Sessions.Count} sessions are established")
             : new NodeCondition(Condition, false, reconciler.SpeakerFault is not null ? "SpeakerDown" : down.Length > 0 ? "SessionDown" : "Invalid",
                 string.Join("; ", faults.Take(5))));
     }
 
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
-        var bgp = facts.State.Bgp;
+        var bgp = status.State.Bgp;
         metrics.Set("fabric_bgp_speaker_up", "1 if the agent can configure the BGP speaker.", reconciler.SpeakerFault is null);
         metrics.Set("fabric_bgp_session_up", "1 if the BGP session is established.", "peer",
             bgp.Sessions.Values.Select(s => (s.Name, s.IsEstablished ? 1d : 0)));

@@ -7,7 +7,7 @@ namespace Fabric.Egress.Agent;
 /// <summary>An egress object as a node knows it.</summary>
 /// <param name="Pods">Whom it selects.</param>
 /// <param name="Since">Of two objects that select a pod, the earlier one counts.</param>
-public sealed record EgressObject(EgressWay Way, PodScope Pods, DateTimeOffset Since);
+public sealed record EgressObject(EgressPath Way, PodScope Pods, DateTimeOffset Since);
 
 /// <summary>What a node knows of the cluster.</summary>
 /// <param name="Services">Addresses of Services, in order, which are not outside.</param>
@@ -25,7 +25,7 @@ internal static class EgressChange
     public static EgressChanged From(EgressState state, EgressObjects cluster, ImmutableArray<PodRef> pods, IPodLabels labels)
     {
         var objects = cluster.All;
-        ImmutableArray<EgressWay> ways = [.. objects.Select(o => o.Way).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
+        ImmutableArray<EgressPath> ways = [.. objects.Select(o => o.Way).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
         ImmutableArray<EgressNumber> removed = [.. state.Ways.Keys.Except(objects.Select(o => o.Way.Number))];
         // Without an object nobody asks for pods.
         ImmutableArray<PodEgress> judged =
@@ -44,7 +44,7 @@ internal static class EgressChange
         labels.Of(pod) is not { } known ? null : new PodEgress(pod, objects.Where(o => o.Pods.Matches(pod.Namespace, known.Namespace, known.Pod))
             .OrderBy(o => o.Since).ThenBy(o => o.Way.Number).Select(o => (EgressNumber?)o.Way.Number).FirstOrDefault());
 
-    private static string Because(ImmutableArray<EgressWay> ways, ImmutableArray<EgressNumber> removed, EgressState state, ImmutableArray<PodEgress> pods,
+    private static string Because(ImmutableArray<EgressPath> ways, ImmutableArray<EgressNumber> removed, EgressState state, ImmutableArray<PodEgress> pods,
         ImmutableArray<string> freed) => ways is [var way, ..] ? $"EgressAddress {way.Name} changed"
         : removed is [var gone, ..] ? $"EgressAddress {state.Ways[gone].Name} was deleted"
         : pods is [var pod, ..] ? $"Pod {pod.Pod} changed"

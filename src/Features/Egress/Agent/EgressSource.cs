@@ -17,7 +17,7 @@ public interface IEgressSource
 }
 
 /// <summary>Puts together what the cluster's streams say: whom an object selects, which addresses it has, and which nodes have these.</summary>
-internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterPlaces cluster) : IEgressSource
+internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterAssignments cluster) : IEgressSource
 {
     private static readonly EgressObjects s_none = new([], []);
 
@@ -34,7 +34,7 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
         return new EgressObjects(
         [
             .. egresses.Objects.Values.Select(o => new EgressObject(
-                new EgressWay(o.Number, o.Name, [.. held[o.Uid].Select(a => new EgressExit(a, places.Places.GetValueOrDefault(a)?.Node))]),
+                new EgressPath(o.Number, o.Name, [.. held[o.Uid].Select(a => new EgressExit(a, places.Places.GetValueOrDefault(a)?.Node))]),
                 SelectorText.ReadScope(o.Pods), o.Since)),
         ], [.. addresses.Held.Where(h => !h.Value.Any(use => egresses.Find(use.Holder.Uid) is not null)).Select(h => h.Key)]);
     }

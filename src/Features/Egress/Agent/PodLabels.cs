@@ -13,14 +13,14 @@ namespace Fabric.Egress.Agent;
 /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
 public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider time, AgentLog log, Func<double> jitter) : IPodLabels
 {
-    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     private readonly Informer<NamespaceObject, ImmutableSortedDictionary<string, string>> _namespaces = new(
         api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log.Warn, jitter)
     { TakesCached = true };
 
     /// <summary>What the API has answered for pods that the watch does not bring.</summary>
-    private readonly Dictionary<PodRef, PodNote> _asked = [];
+    private readonly Dictionary<PodRef, PodSummary> _asked = [];
 
     private readonly ChangeSignal _needs = new();
     private ImmutableHashSet<PodRef> _needed = [];
@@ -61,10 +61,10 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
             known.Changed -= Tell;
         }
 
-        void Tell(PodNote note) => changed();
+        void Tell(PodSummary note) => changed();
     }
 
-    private PodNote? Find(PodRef pod) =>
+    private PodSummary? Find(PodRef pod) =>
         known.Find(pod.Namespace, pod.Name) is { } watched && watched.IsFor(pod) ? watched : _asked.GetValueOrDefault(pod);
 
     /// <summary>Once they were needed, they are followed on: an object that was deleted is often made anew.</summary>
@@ -78,7 +78,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
     /// <summary>Asks for pods that the watch does not bring, until they are known. A container may have no Pod.</summary>
     private async Task AskAsync(Action changed, CancellationToken cancellationToken)
     {
-        var backoff = new Backoff(MostPause);
+        var backoff = new Backoff(MaxPause);
         while (true)
         {
             var (seen, synced) = (_needs.Count, known.Synced.Count);
@@ -110,16 +110,16 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
     }
 
     /// <returns>A pod without labels if there is no such Pod: selectors are for Pods.</returns>
-    private async Task<PodNote> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    private async Task<PodSummary> AskAsync(PodRef pod, CancellationToken cancellationToken)
     {
         try
         {
-            var note = PodNote.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
-            return note.IsFor(pod) ? note : PodNote.Without(pod);
+            var note = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
+            return note.IsFor(pod) ? note : PodSummary.Without(pod);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
-            return PodNote.Without(pod);
+            return PodSummary.Without(pod);
         }
     }
 }

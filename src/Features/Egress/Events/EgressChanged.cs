@@ -13,7 +13,7 @@ namespace Fabric.Egress;
 /// <param name="FreedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
     [property: Redact(Sensitive.Description)] string Because,
-    ImmutableArray<EgressWay> Ways,
+    ImmutableArray<EgressPath> Ways,
     ImmutableArray<EgressNumber> RemovedWays,
     ImmutableArray<PodEgress> Pods,
     [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
@@ -51,7 +51,7 @@ public sealed record EgressChanged(
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="Exits">One for each family of which it has an address. In another family its pods do not leave.</param>
-public sealed record EgressWay(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
+public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";
@@ -63,7 +63,7 @@ public sealed record EgressWay(EgressNumber Number, [property: Redact(Sensitive.
     public EgressExit? ExitOf(bool isV6) => Exits.FirstOrDefault(e => e.Address.IsV6 == isV6);
 
     // An ImmutableArray compares by reference, and this is a value.
-    public bool Equals(EgressWay? other) => other is not null && (Number, Name) == (other.Number, other.Name) && Exits.SequenceEqual(other.Exits);
+    public bool Equals(EgressPath? other) => other is not null && (Number, Name) == (other.Number, other.Name) && Exits.SequenceEqual(other.Exits);
 
     public override int GetHashCode() => HashCode.Combine(Number, Name);
 

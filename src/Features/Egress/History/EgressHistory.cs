@@ -14,7 +14,7 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
 
     public string? Describe(PersistenceId owner) => owner.Kind switch
     {
-        EgressWay.OwnerKind => $"EgressAddress {owner.Key}",
+        EgressPath.OwnerKind => $"EgressAddress {owner.Key}",
         EgressChanged.StreamKind => "egress addresses",
         _ => null,
     };
@@ -53,11 +53,11 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
 
 public static class EgressProperties
 {
-    internal static AnswerProperty<EgressWay> OfPort => new("egress", EgressJson.Default.EgressWay);
+    internal static AnswerProperty<EgressPath> OfPort => new("egress", EgressJson.Default.EgressPath);
 
     extension(PortEntry port)
     {
         /// <summary>The EgressAddress by which the pod leaves the cluster; null: it leaves under its node's address.</summary>
-        public EgressWay? Egress => OfPort.Of(port);
+        public EgressPath? Egress => OfPort.Of(port);
     }
 }

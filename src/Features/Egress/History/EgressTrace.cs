@@ -57,7 +57,7 @@ internal sealed class EgressTrace : ITraceStep
     private static string? Words(PastNode node, ushort number, Packet packet) =>
         WayOf(node, number) is { } way && way.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {way.Name}" : null;
 
-    private static EgressWay? WayOf(PastNode node, ushort number) =>
+    private static EgressPath? WayOf(PastNode node, ushort number) =>
         number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;
 
     private static bool IsV6(Packet packet) => (ushort)packet[OxmField.EthType] == 0x86dd;

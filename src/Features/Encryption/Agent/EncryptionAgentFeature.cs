@@ -31,7 +31,7 @@ public sealed class EncryptionAgentFeature : AgentFeature
         .AddSingletonController((_, term) => new ClusterKeysController(term))
         .AddSingleton<SessionWatch>().AddSingleton<FirewallWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
         .AddPart<EncryptionController>().AddPart<KeyPublisher>().AddPart<EncryptionMtuReconciler>()
-        .AddSingleton<EncryptionStatus>().AddFacts<EncryptionStatus>()
+        .AddSingleton<EncryptionStatus>().AddStatus<EncryptionStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<EncryptionStatus>());
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services

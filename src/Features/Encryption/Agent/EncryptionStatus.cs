@@ -8,7 +8,7 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Encryption in <c>fabric status</c> and <c>fabric mesh</c>, in the node's NodeNetwork, and in the metrics.</summary>
 internal sealed class EncryptionStatus(NodeOptions options, EncryptionController controller, KeyPublisher publisher, KeyRing keys, SessionWatch sessions,
-    FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal) : IFactSource, IMetricSource
+    FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal) : IStatusSource, IMetricSource
 {
     private const string Condition = EncryptionFeature.Condition;
 
@@ -17,7 +17,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
     // Metrics are collected off the event loop.
     private volatile Figures? _figures;
 
-    public NodeFacts AddTo(NodeFacts facts)
+    public AgentStatus AddTo(AgentStatus facts)
     {
         var (state, status) = (controller.Applied, controller.Status);
         if (!options.Encryption.IsOn && !state.IsInUse)
@@ -52,7 +52,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
                 $"pod traffic to all peers is encrypted{(state.Mode == EncryptionMode.Strict ? ", and plaintext is refused" : "")}"));
     }
 
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
     {
         var figures = _figures;
         metrics.Set("fabric_encryption_mode", "1 for the encryption mode that is in effect: off, on or strict.", "mode",

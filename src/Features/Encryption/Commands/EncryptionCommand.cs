@@ -89,7 +89,7 @@ internal sealed class EncryptionCommand(CommandTree tree)
         if (hasFiles || FetchedJournals.AreIn(parsed))
             return await _history.FindAsync(parsed, since, cancellationToken);
         using var agent = tree.Common.Connect(parsed);
-        return await FetchedJournals.FetchAsync(agent, await NodeQuestion.NodesAsync(agent, cancellationToken), since, cancellationToken);
+        return await FetchedJournals.FetchAsync(agent, await NodeQuery.NodesAsync(agent, cancellationToken), since, cancellationToken);
     }
 
     private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.Bound(text, option, now) is not { } bound ? null

@@ -27,7 +27,7 @@ internal static class FlowRecordParts
         }
         if (!records.Exports.IsEmpty)
             services.AddExports(options.NodeName, records);
-        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddFacts<TrafficRecorder>()
+        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddStatus<TrafficRecorder>()
             .AddSingleton<IConnectionRecords>(s => s.GetRequiredService<TrafficRecorder>());
     }
 
@@ -36,7 +36,7 @@ internal static class FlowRecordParts
         [
             .. records.Exports.Select(to => new ExportQueue(to, SinkOf(to, node), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())),
         ]))
-        .AddFacts<FlowExports>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<FlowExports>())
+        .AddStatus<FlowExports>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<FlowExports>())
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<FlowExports>());
 
     private static IFlowSink SinkOf(FlowExportTarget target, NodeName node) => target.Format switch

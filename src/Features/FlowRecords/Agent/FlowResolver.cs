@@ -117,7 +117,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         // It passed before the policies changed.
         return flow with { Egress = null, Ingress = null };
 
-        TrafficRuling? Ruling(TrafficEnd end, NetworkName? network, PolicyDirection direction) =>
+        TrafficDecision? Ruling(TrafficEnd end, NetworkName? network, PolicyDirection direction) =>
             key.DroppedAt == direction ? _verdicts.OfDropped(end, network, direction, connection)
             : IsOwnPod(end) && !isExempt ? _verdicts.Of(end, network, direction, connection) : null;
     }

@@ -9,7 +9,7 @@ internal sealed class PodLog
     private static readonly TimeSpan s_renewal = TimeSpan.FromMinutes(1);
 
     private Dictionary<PodInfo, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
-    private Dictionary<string, SeenPod> _due = [];
+    private Dictionary<string, RecordedPod> _due = [];
 
     public void Observe(IEnumerable<PodInfo> pods, DateTimeOffset now)
     {
@@ -18,8 +18,8 @@ internal sealed class PodLog
         {
             if (!_stored.TryGetValue(pod, out var at) || now - at >= s_renewal)
             {
-                var seen = new SeenPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
-                    [.. pod.Ports.Select(port => new SeenPort(port.Name, port.Port))], now, at = now);
+                var seen = new RecordedPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
+                    [.. pod.Ports.Select(port => new RecordedPort(port.Name, port.Port))], now, at = now);
                 _due[RecordedConnections.KeyOf(seen)] = seen;
             }
             stored[pod] = at;
@@ -28,5 +28,5 @@ internal sealed class PodLog
     }
 
     /// <summary>The pods that are new, have changed, or were last stored a minute ago.</summary>
-    public IReadOnlyCollection<SeenPod> TakeDue() => Interlocked.Exchange(ref _due, []).Values;
+    public IReadOnlyCollection<RecordedPod> TakeDue() => Interlocked.Exchange(ref _due, []).Values;
 }

@@ -39,7 +39,7 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
             Lost.WithLabels(Names.Of(loss.Kind)).Inc(loss.Count);
     }
 
-    public Task CollectAsync(NodeMetrics all, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics all, AgentStatus status, CancellationToken cancellationToken)
     {
         // A rate needs a first sample.
         foreach (var kind in (TrafficLossKind[])[TrafficLossKind.Events, TrafficLossKind.Denied, TrafficLossKind.Flows])

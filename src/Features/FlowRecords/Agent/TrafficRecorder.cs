@@ -21,7 +21,7 @@ internal interface ITrafficListener
 
 /// <summary>Keeps the node's flow records: collects connections, names them, and passes the sums to the store and the listeners.</summary>
 /// <remarks>Lives on the event loop, and reads and writes off it. Forwarding never depends on it.</remarks>
-internal sealed class TrafficRecorder : IAgentPart, IFactSource, IConnectionRecords, IDisposable
+internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRecords, IDisposable
 {
     /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
@@ -64,7 +64,7 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IConnectionReco
     /// <inheritdoc cref="KernelConnections.Sampling"/>
     public uint Sampling => _kernel.Sampling;
 
-    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(
         (_collector.Fault ?? _store.Fault) is { } fault ? $"flow records are incomplete: {fault}" : null,
         Sampling > 1 ? $"flow records are estimated from 1 in {Sampling} conntrack events: raise --flow-records-rate for exact counts" : null);
 
@@ -99,7 +99,7 @@ internal sealed class TrafficRecorder : IAgentPart, IFactSource, IConnectionReco
 
     /// <summary>Stores everything up to now, and reads the last day's connections off the event loop.</summary>
     /// <param name="isWanted">Selects the pods whose connections are wanted. Called on any thread.</param>
-    public async Task<ConnectionsAnswer> ReadConnectionsAsync(Func<SeenPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
+    public async Task<ConnectionsAnswer> ReadConnectionsAsync(Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
     {
         var path = await FlushAsync(cancellationToken);
         var (now, open, fault) = (_time.GetUtcNow(), _open, _collector.Fault ?? _store.Fault);

@@ -22,7 +22,7 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
 
     /// <param name="isLast">True when the agent stops.</param>
     public void Write(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses, bool isLast,
-        params IReadOnlyCollection<SeenPod> pods)
+        params IReadOnlyCollection<RecordedPod> pods)
     {
         var now = time.GetUtcNow();
         if (records.Count == 0 && losses.Count == 0 && pods.Count == 0 && !isLast && Fault is null && now - _written < s_heartbeat)

@@ -31,8 +31,8 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
     public static async Task<ClusterTraffic> AskAsync(AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken)
     {
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
-        var nodes = only is { } node ? [node] : NodeQuestion.NodesOf(members);
-        var others = NodeQuestion.AskEach(agent, nodes.Where(n => n != members.Node), query.ToPath(), TrafficJson.Default.TrafficAnswer, cancellationToken);
+        var nodes = only is { } node ? [node] : NodeQuery.NodesOf(members);
+        var others = NodeQuery.AskEach(agent, nodes.Where(n => n != members.Node), query.ToPath(), TrafficJson.Default.TrafficAnswer, cancellationToken);
         var (answers, silent) = (new List<TrafficAnswer>(), new List<SilentNode>());
         try
         {

@@ -65,7 +65,7 @@ internal sealed class ObserveCommand(CommonOptions common)
 
     public static async Task WarnAsync(ClusterTraffic traffic)
     {
-        WaitingLine.End();
+        ProgressLine.End();
         foreach (var warning in traffic.Warnings(time => Words.Time(time, DateTimeOffset.UtcNow)))
             await Console.Error.WriteLineAsync($"fabric: {warning}");
     }

@@ -18,7 +18,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
     /// <param name="gateways">The addresses with which nodes masquerade the clients of Services.</param>
     public static PolicySuggestion Of(
-        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<SeenPod> pods, IReadOnlyCollection<IpAddress> gateways)
+        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods, IReadOnlyCollection<IpAddress> gateways)
     {
         var notes = new SortedSet<string>(StringComparer.Ordinal);
         var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);

@@ -61,10 +61,10 @@ internal sealed class SuggestCommand(CommonOptions common)
     }
 
     /// <summary>The last day's pods. An agent that follows no policies does not know them, and the flow records then have to do.</summary>
-    private static async Task<List<SeenPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
+    private static async Task<List<RecordedPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
     {
-        var (path, json, pods) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<SeenPod>());
-        var others = NodeQuestion.AskEach(agent, NodeQuestion.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
+        var (path, json, pods) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<RecordedPod>());
+        var others = NodeQuery.AskEach(agent, NodeQuery.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
         try
         {
             pods.AddRange((await agent.GetAsync(path, json, cancellationToken)).Answer.Pods);

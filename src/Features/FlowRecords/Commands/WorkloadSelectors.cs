@@ -13,7 +13,7 @@ internal sealed class WorkloadSelectors
 
     /// <param name="recorded">The named pods in flow records. They have only their identifying labels.</param>
     /// <param name="known">Pods with all their labels, also those without traffic.</param>
-    public WorkloadSelectors(IEnumerable<TrafficEnd> recorded, IEnumerable<SeenPod> known)
+    public WorkloadSelectors(IEnumerable<TrafficEnd> recorded, IEnumerable<RecordedPod> known)
     {
         // A label that differs between the pods of one workload, such as role=primary, can't select all of them.
         var ends = recorded.Where(end => end.Namespace is not null).Distinct().ToList();

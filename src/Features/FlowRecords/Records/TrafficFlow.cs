@@ -23,16 +23,16 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     public IpAddress? OutboundSource { get; init; }
 
     /// <summary>The result of the source's policies; null if none selects it.</summary>
-    public TrafficRuling? Egress { get; init; }
+    public TrafficDecision? Egress { get; init; }
 
     /// <summary>The result of the target's policies; null if none selects it.</summary>
-    public TrafficRuling? Ingress { get; init; }
+    public TrafficDecision? Ingress { get; init; }
 
     public TrafficVerdict Verdict => Decisive?.Verdict ?? TrafficVerdict.Allowed;
 
     /// <summary>The stricter of the two results; of equal ones, the target's.</summary>
     [JsonIgnore]
-    public TrafficRuling? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
+    public TrafficDecision? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
 
     /// <summary>False if no endpoint was chosen for a connection to a Service. <see cref="Target"/> then has the Service's own address.</summary>
     [JsonIgnore]
@@ -70,7 +70,7 @@ public sealed record TrafficService([property: Redact(Sensitive.Service)] string
 /// <summary>The result of one pod's policies.</summary>
 /// <param name="Policy">The policy of the deciding rule, or the policies that isolate the pod, separated by commas.</param>
 /// <param name="Rule">The rule's place in its policy, such as <c>ingress[0]</c>; null if no rule matched.</param>
-public sealed record TrafficRuling(TrafficVerdict Verdict, string Reason, string? Policy = null, string? Rule = null);
+public sealed record TrafficDecision(TrafficVerdict Verdict, string Reason, string? Policy = null, string? Rule = null);
 
 /// <summary>In the order of strictness.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<TrafficVerdict>))]

@@ -12,7 +12,7 @@ public static class RecordedConnections
     /// <param name="isOpen">Whether a flow has a connection now.</param>
     /// <param name="isWanted">Selects the pods whose connections are wanted; null for all.</param>
     /// <exception cref="Actors.JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static ConnectionsAnswer Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<SeenPod, bool>? isWanted,
+    public static ConnectionsAnswer Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<RecordedPod, bool>? isWanted,
         int limit, CancellationToken cancellationToken)
     {
         var since = now - s_period;
@@ -27,7 +27,7 @@ public static class RecordedConnections
             where wanted is null || wanted.Contains(connection.Source) || wanted.Contains(connection.Target)
             group record by (record.Flow.Network, Connection: connection) into same
             let key = same.Key.Connection
-            select new SeenConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
+            select new RecordedConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
                 same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow))) into seen
             orderby seen.Open descending, seen.Last descending
             select seen).ToList();
@@ -36,7 +36,7 @@ public static class RecordedConnections
     }
 
     /// <summary>A pod's successor may have its name, so the addresses are part of the key.</summary>
-    public static string KeyOf(SeenPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
+    public static string KeyOf(RecordedPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
 
     private static IEnumerable<ConnectionTuple> AsPoliciesSee(TrafficFlow flow)
     {
@@ -55,7 +55,7 @@ public static class RecordedConnections
     }
 
     /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>
-    private static ImmutableArray<SeenPod> WithPodsOfRecords(List<SeenPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
+    private static ImmutableArray<RecordedPod> WithPodsOfRecords(List<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
     {
         var ends = (
             from record in records
@@ -72,7 +72,7 @@ public static class RecordedConnections
             .. from same in ends
                where !known.Contains(same.Key)
                let end = same.MaxBy(seen => seen.Record.Last).End
-               select new SeenPod(end.Namespace!, end.Pod!, Workloads.Parse(end.Labels), [end.Address],
+               select new RecordedPod(end.Namespace!, end.Pod!, Workloads.Parse(end.Labels), [end.Address],
                    ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], same.Min(seen => seen.Record.First),
                        same.Max(seen => seen.Record.Last)),
         ];

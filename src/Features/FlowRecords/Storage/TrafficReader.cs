@@ -38,15 +38,15 @@ public static class TrafficReader
 
     /// <summary>The pods that the node has had since a time, and when the file's first record or pod was seen.</summary>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
-    internal static (List<SeenPod> Pods, DateTimeOffset? Begins) ReadPods(string path, DateTimeOffset since)
+    internal static (List<RecordedPod> Pods, DateTimeOffset? Begins) ReadPods(string path, DateTimeOffset since)
     {
         using var connection = Open(path, isWriter: false);
-        var (pods, begins) = (new List<SeenPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
+        var (pods, begins) = (new List<RecordedPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
         if (HasPods(connection))
         {
             using var select = connection.PrepareOnce("SELECT json, first FROM pod WHERE last >= ?1");
             for (select.Bind(1, since.ToUnixTimeMilliseconds()); select.Step();)
-                pods.Add(Decode(select.Utf8(0), PolicyAnswerJson.Default.SeenPod, path) with { First = Time(select.Int64(1)) });
+                pods.Add(Decode(select.Utf8(0), PolicyAnswerJson.Default.RecordedPod, path) with { First = Time(select.Int64(1)) });
         }
         return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(begins > 0 ? Time(begins) : null).Min());
     }

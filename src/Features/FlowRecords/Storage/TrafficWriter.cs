@@ -51,13 +51,13 @@ public sealed class TrafficWriter : IDisposable
 
     /// <summary>Writes all or nothing.</summary>
     /// <param name="pods">The node's own, with all that policies can select them by.</param>
-    public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<SeenPod> pods) =>
+    public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<RecordedPod> pods) =>
         InTransaction(() =>
     {
         foreach (var pod in pods)
         {
             _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
-                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyAnswerJson.Default.SeenPod)).Run();
+                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyAnswerJson.Default.RecordedPod)).Run();
         }
         foreach (var record in records)
             Add(record);

@@ -17,17 +17,17 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog log) : IAgentPart
 {
-    private const int MostKinds = 300;
-    private const int MostWaiting = 256;
+    private const int MaxKinds = 300;
+    private const int MaxWaiting = 256;
 
     private static readonly TimeSpan Together = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan NamedWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan NamedTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
         ?? throw new InvalidOperationException("a log of drops must be created on the event loop that it runs on");
 
     private readonly Dictionary<Kind, Seen> _seen = [];
-    private (PolicyState State, PolicyJudge Judge)? _judge;
+    private (PolicyState State, PolicyEvaluator Judge)? _evaluator;
     private AddressMap? _addresses;
     private CancellationToken _running;
     private int _unnamed;
@@ -41,7 +41,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     /// <summary>Takes a dropped packet, on any thread. It never waits: if too many have not been looked at, this one is forgotten.</summary>
     public void Take(PacketIn packet)
     {
-        if (Interlocked.Increment(ref _waiting) <= MostWaiting)
+        if (Interlocked.Increment(ref _waiting) <= MaxWaiting)
             _loop.Post(_ => Look(packet), null);
         else
             Interlocked.Decrement(ref _waiting);
@@ -56,12 +56,12 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         var kind = new Kind(dropped.Direction, dropped.Vni, dropped.Connection);
         if (_seen.TryGetValue(kind, out var seen))
             seen.More++;
-        else if (_seen.Count == MostKinds)
+        else if (_seen.Count == MaxKinds)
             _unnamed++;
-        else if (Judge(kind) is { IsAllowed: false } ruling && (ruling.Rule?.LogsDrops ?? ruling.Pod.LogsDrops))
+        else if (Judge(kind) is { IsAllowed: false } verdict && (verdict.Rule?.LogsDrops ?? verdict.Pod.LogsDrops))
         {
-            _seen[kind] = new Seen(ruling.Reason, time.GetTimestamp());
-            _ = WriteAsync(kind, ruling.Reason, "", _running);
+            _seen[kind] = new Seen(verdict.Reason, time.GetTimestamp());
+            _ = WriteAsync(kind, verdict.Reason, "", _running);
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     }
 
     /// <summary>Why it was dropped; null if nothing is known of the pod, or not any more.</summary>
-    private PolicyRuling? Judge(Kind kind)
+    private PolicyVerdict? Judge(Kind kind)
     {
         var state = now();
         var own = kind.Direction == PolicyDirection.Egress ? kind.Connection.Source : kind.Connection.Target;
@@ -105,9 +105,9 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
             || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(kind.Network))) is not { } policies)
             return null;
         // A judge remembers the sets that it has looked into.
-        if (_judge is not { } judge || !ReferenceEquals(judge.State, state.Policies))
-            _judge = judge = (state.Policies, new PolicyJudge(state.Policies));
-        return new ServiceJudge(judge.Judge, state.Bridge.Configured).Judge(policies, kind.Direction, kind.Connection);
+        if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
+            _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
+        return new ServiceEvaluator(evaluator.Judge, state.Bridge.Configured).Evaluate(policies, kind.Direction, kind.Connection);
     }
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)
@@ -127,7 +127,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     {
         if (PodAt is null)
             return null;
-        using var late = new CancellationTokenSource(NamedWithin, time);
+        using var late = new CancellationTokenSource(NamedTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {

@@ -16,7 +16,7 @@ namespace Fabric.Policy.Agent;
 internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<string, string> remove)
 {
     /// <summary>So long a pod may take from the question for its labels to its port.</summary>
-    private static readonly TimeSpan AttachesWithin = Port.AttachWithin + TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan AttachesTimeout = Port.AttachWithin + TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string Namespace, string Name), Own> _pods = [];
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
@@ -25,7 +25,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     private sealed record Own
     {
         /// <summary>Null while the labels are not known.</summary>
-        public PodNote? Note { get; init; }
+        public PodSummary? Note { get; init; }
 
         /// <summary>Whether the labels are to be asked for all the same.</summary>
         public bool IsGuess { get; init; }
@@ -61,7 +61,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
         _pods.GetValueOrDefault((pod.Namespace, pod.Name)) is { IsGuess: false, Note: { } note } && note.IsFor(pod);
 
     /// <summary>The watch has brought a pod.</summary>
-    public void Watched(PodNote note) =>
+    public void Watched(PodSummary note) =>
         Put((note.Namespace, note.Name), own => own with { Note = note, IsGuess = false, IsWatched = !note.HasEnded });
 
     /// <summary>The watch no longer has it.</summary>
@@ -74,11 +74,11 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     /// <summary>A pod was asked for, because it is to be attached.</summary>
     /// <param name="note">Null: the API does not say what it is.</param>
     /// <param name="isGuess">Whether the note only stands for what is not known yet.</param>
-    public void Expect(PodRef pod, PodNote? note, bool isGuess = false) =>
+    public void Expect(PodRef pod, PodSummary? note, bool isGuess = false) =>
         Put((pod.Namespace, pod.Name), own => own with { Note = note, IsGuess = isGuess, AskedAt = time.GetTimestamp() });
 
     /// <summary>An attached pod is known now. It may have been detached, or brought by the watch, since it was asked for.</summary>
-    public void Learn(PodRef pod, PodNote note)
+    public void Learn(PodRef pod, PodSummary note)
     {
         if (Unknown.Any(p => p.Namespace == pod.Namespace && p.Name == pod.Name))
             Put((pod.Namespace, pod.Name), own => own with { Note = note, IsGuess = false });
@@ -123,7 +123,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     {
         var before = _pods.GetValueOrDefault(key);
         var now = change(before ?? new Own());
-        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } asked || time.GetElapsedTime(asked) > AttachesWithin))
+        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } asked || time.GetElapsedTime(asked) > AttachesTimeout))
         {
             if (_pods.Remove(key))
                 remove(key.Namespace, key.Name);

@@ -18,7 +18,7 @@ internal sealed class PolicyAdmission(
     Action<PodRef, string> report, TimeProvider time, AgentLog log)
 {
     /// <summary>How long an ADD waits to learn what selects its pod.</summary>
-    private static readonly TimeSpan KnowWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan KnowTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Raised when something may have become known.</summary>
     private readonly ChangeSignal _changed = new();
@@ -100,13 +100,13 @@ internal sealed class PolicyAdmission(
     private void Guess(PodRef pod)
     {
         if (!own.Knows(pod))
-            own.Expect(pod, PodNote.Without(pod), isGuess: true);
+            own.Expect(pod, PodSummary.Without(pod), isGuess: true);
     }
 
     /// <returns>Null once the pod's labels and all policies are known; else why they are not.</returns>
     private async Task<string?> UnknownAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(KnowWithin, time);
+        using var late = new CancellationTokenSource(KnowTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
@@ -126,7 +126,7 @@ internal sealed class PolicyAdmission(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"the Kubernetes API has not answered within {KnowWithin.TotalSeconds:0} s";
+            return $"the Kubernetes API has not answered within {KnowTimeout.TotalSeconds:0} s";
         }
     }
 
@@ -135,19 +135,19 @@ internal sealed class PolicyAdmission(
     /// Containers may have no Pod: it was deleted, or Kubernetes never had it. Then it is judged as a pod without labels, because policies select Pods.
     /// </remarks>
     /// <exception cref="KubernetesException">It does not answer.</exception>
-    private async Task<PodNote> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    private async Task<PodSummary> AskAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        PodNote? note = null;
+        PodSummary? note = null;
         try
         {
-            note = PodNote.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
+            note = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
             // There is none.
         }
         _isClosing = false;
-        return note?.IsFor(pod) == true ? note : PodNote.Without(pod);
+        return note?.IsFor(pod) == true ? note : PodSummary.Without(pod);
     }
 
     private void Close(PodRef pod, string why)

@@ -10,12 +10,12 @@ namespace Fabric.Policy.Agent;
 internal static class PolicyChangeParts
 {
     /// <summary>About the size of an event's JSON.</summary>
-    public const int MostBytes = 64 * 1024;
+    public const int MaxBytes = 64 * 1024;
 
     private const int PeersTogether = 256;
 
     /// <returns>Changes that are together the same, in their order; none for an empty one.</returns>
-    public static IEnumerable<PoliciesChanged> Of(PoliciesChanged change, int mostBytes = MostBytes)
+    public static IEnumerable<PoliciesChanged> Of(PoliciesChanged change, int mostBytes = MaxBytes)
     {
         if (change.IsEmpty)
             yield break;

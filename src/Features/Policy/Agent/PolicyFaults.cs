@@ -17,7 +17,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
-    private readonly SortedDictionary<PolicyRef, PolicyNote> _policies = [];
+    private readonly SortedDictionary<PolicyRef, PolicySummary> _policies = [];
     private readonly Dictionary<PolicyRef, (string Uid, long Generation)> _said = [];
     private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
@@ -25,7 +25,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
     public ImmutableArray<PolicyFaultEntry> All { get; private set; } = [];
 
     /// <param name="note">Null: the policy is gone.</param>
-    public void Heard(PolicyRef policy, PolicyNote? note)
+    public void Heard(PolicyRef policy, PolicySummary? note)
     {
         var had = _policies.GetValueOrDefault(policy)?.Definition.Problems.Length > 0;
         _policies.Remove(policy);
@@ -69,11 +69,11 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
         return true;
     }
 
-    private Task WriteEventAsync(PolicyRef policy, PolicyNote note, CancellationToken cancellationToken) => FaultEvent.WriteAsync(
+    private Task WriteEventAsync(PolicyRef policy, PolicySummary note, CancellationToken cancellationToken) => FaultEvent.WriteAsync(
         api, node, new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, note.Uid), Reason, Sentence(note.Definition),
         time.GetUtcNow(), cancellationToken);
 
-    private async Task WriteConditionAsync(PolicyRef policy, PolicyNote note, CancellationToken cancellationToken)
+    private async Task WriteConditionAsync(PolicyRef policy, PolicySummary note, CancellationToken cancellationToken)
     {
         var stored = await api.GetAsync(PolicyStatusObject.Resource, null, policy.Name, cancellationToken);
         var condition = PolicyStatusObject.Condition(note.Definition, time.GetUtcNow());

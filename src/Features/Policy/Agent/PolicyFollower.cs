@@ -21,7 +21,7 @@ namespace Fabric.Policy.Agent;
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
-public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
+public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 {
     /// <summary>The reason of the Event on a pod that is closed because nobody can say what selects it.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";
@@ -29,20 +29,20 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a change waits for the members of sets that it names first.</summary>
-    private static readonly TimeSpan MembersWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MembersTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The same while pods are attached of which the journal does not know what selects them, because it was lost. Their flows of before still hold, and
     /// the agent may have to watch all pods itself first.
     /// </summary>
-    private static readonly TimeSpan LostMembersWithin = SharedPeers.FirstWithin + TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LostMembersTimeout = SharedPeers.FirstWithin + TimeSpan.FromSeconds(3);
 
     private readonly KnownPods _known;
     private readonly NodeFold _fold;
     private readonly TimeProvider _time;
     private readonly AgentLog _log;
     private readonly LoggedDrops _logged;
-    private readonly HeardPolicies _policies;
+    private readonly ReceivedPolicies _policies;
     private readonly PolicyObjects _objects;
     private readonly PolicyFaults _faults;
     private readonly ServiceCidrCheck _services;
@@ -67,7 +67,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
     private NodeState _seen = NodeState.Initial;
 
     /// <summary>What the journal has not taken yet.</summary>
-    private HeardPolicies.Step? _next;
+    private ReceivedPolicies.Step? _next;
 
     private long _written;
     private string? _fault;
@@ -91,7 +91,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
             Remembered = set => _journal.State.Sets.GetValueOrDefault(set),
             Nodes = () => fold.State.Tunnels.Count + 1,
         };
-        _policies = new HeardPolicies(_peers.Members);
+        _policies = new ReceivedPolicies(_peers.Members);
         _own = new OwnPods(time, Set, Remove);
         _admission = new PolicyAdmission(api, _own, _objects, _journal, Hear, (pod, text) => Closed?.Invoke(pod, text), time, log);
         pods.Changed += note =>
@@ -116,7 +116,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
 
     public AuditedPolicies Audited() => _policies.Audited();
 
-    public PolicyFacts Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
+    public PolicyFollowerStatus Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
     /// <summary>This node's pods whose labels are known.</summary>
     public IEnumerable<PodInfo> Pods => _own.Known;
@@ -162,7 +162,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
         }
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Conditions());
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
     /// <summary>Frees all pods, for an agent that is told not to follow policies after one that did.</summary>
     /// <param name="fold">Loaded.</param>
@@ -244,7 +244,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
     /// <summary>A new rule would let nobody through until its sets have members, so it waits for them a moment.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
-        var within = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersWithin : MembersWithin;
+        var within = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersTimeout : MembersTimeout;
         while (_time.GetElapsedTime(_followedAt) is var waited && waited < within
             && _policies.Awaited.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
             await _wake.WaitAsync(within - waited, _time, cancellationToken);
@@ -285,7 +285,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
         }
     }
 
-    private void Heard(PolicyRef policy, PolicyNote? note)
+    private void Heard(PolicyRef policy, PolicySummary? note)
     {
         _admission.SetSubject(policy, note?.Definition.Subject);
         _faults.Heard(policy, note);
@@ -300,7 +300,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
 
     private bool LogsDrops(bool isAnnotated) => _logged == LoggedDrops.All || _logged == LoggedDrops.Annotated && isAnnotated;
 
-    private void Heard(string ns, NamespaceNote? note)
+    private void Heard(string ns, NamespaceSummary? note)
     {
         if (note?.Problem is { } problem)
             _log.Warn($"Namespace {ns}, {problem}");
@@ -362,7 +362,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IFactSource
             var @new = _policies.Followed.Except(_followed);
             _followed = _policies.Followed;
             if (!@new.IsEmpty)
-                (_newest, _followedAt) = (_time.GetElapsedTime(_followedAt) < MembersWithin ? _newest.Union(@new) : @new, _time.GetTimestamp());
+                (_newest, _followedAt) = (_time.GetElapsedTime(_followedAt) < MembersTimeout ? _newest.Union(@new) : @new, _time.GetTimestamp());
             _peers.Follow(_followed);
             foreach (var selector in @new)
             {

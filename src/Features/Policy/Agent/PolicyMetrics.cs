@@ -14,9 +14,9 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         "Time from a policy change in the Kubernetes API to Open vSwitch's confirmation of its flows.",
         0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30);
 
-    public async Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public async Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
-        var policies = facts.State.Policies;
+        var policies = status.State.Policies;
         var closed = policies.Pods.Values.Count(p => p.IsClosed);
         ChangeSeconds(metrics).Publish();
         metrics.Set("fabric_policy_pods", "Pods of this node that policies select, or that are closed until it is known.", "state",
@@ -28,7 +28,7 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.", known?.WatchesPods == true);
         metrics.Set("fabric_policy_faults", "Fields of the cluster's policies that are invalid or not supported.", known?.Faults.Length ?? 0);
         if (statistics is not null
-            && await reader.OnLoopAsync(() => statistics.CountAsync(facts.State, onlyDrops: true, cancellationToken), cancellationToken) is { } counts)
+            && await reader.OnLoopAsync(() => statistics.CountAsync(status.State, onlyDrops: true, cancellationToken), cancellationToken) is { } counts)
             CountDrops(metrics, policies, counts);
     }
 

@@ -13,17 +13,17 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal sealed class PolicyObjects
 {
-    private readonly Informer<NetworkPolicyObject, PolicyNote> _policies;
-    private readonly Informer<ClusterNetworkPolicyObject, PolicyNote> _clusterPolicies;
-    private readonly Informer<MultiNetworkPolicyObject, PolicyNote> _multiPolicies;
+    private readonly Informer<NetworkPolicyObject, PolicySummary> _policies;
+    private readonly Informer<ClusterNetworkPolicyObject, PolicySummary> _clusterPolicies;
+    private readonly Informer<MultiNetworkPolicyObject, PolicySummary> _multiPolicies;
     private readonly Informer<AttachmentObject, AttachmentObject> _attachments;
-    private readonly Informer<NamespaceObject, NamespaceNote> _namespaces;
+    private readonly Informer<NamespaceObject, NamespaceSummary> _namespaces;
 
     /// <param name="policy">Called with each policy that has come, and with null for one that is gone.</param>
     /// <param name="ns">The same with a namespace.</param>
     /// <param name="attachment">Called with a network attachment's name and the virtual network to which it leads; null: none.</param>
-    public PolicyObjects(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter, Action<PolicyRef, PolicyNote?> policy,
-        Action<string, NamespaceNote?> ns, Action<string, NetworkName?> attachment)
+    public PolicyObjects(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
+        Action<string, NamespaceSummary?> ns, Action<string, NetworkName?> attachment)
     {
         _policies = Follow(NetworkPolicyObject.Resource, PolicyReader.Read, false);
         _clusterPolicies = Follow(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, true);
@@ -34,14 +34,15 @@ internal sealed class PolicyObjects
             MayBeAbsent = true,
             Told = (key, seen) => attachment($"{key}", seen?.Network()),
         };
-        _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, NamespaceNote.Of, time, log.Warn, jitter)
+        _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, NamespaceSummary.Of, time, log.Warn, jitter)
         {
             TakesCached = true,
             Told = (key, note) => ns(key.Name, note),
         };
 
-        Informer<T, PolicyNote> Follow<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, bool mayBeAbsent)
-            where T : class, IApiObject => new(api, kind, ObjectQuery.All, o => new PolicyNote(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0), time,
+        Informer<T, PolicySummary> Follow<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, bool mayBeAbsent)
+            where T : class, IApiObject =>
+                new(api, kind, ObjectQuery.All, o => new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0), time,
                 log.Warn, jitter)
             {
                 TakesCached = true,
@@ -95,16 +96,16 @@ internal sealed class PolicyObjects
 }
 
 /// <summary>A policy as it was read, and which object that was.</summary>
-internal sealed record PolicyNote(PolicyDefinition Definition, string Uid, long Generation);
+internal sealed record PolicySummary(PolicyDefinition Definition, string Uid, long Generation);
 
 /// <summary>What policies need of a namespace.</summary>
 /// <param name="Problem">What is wrong with its annotation; null: nothing.</param>
-internal sealed record NamespaceNote(ImmutableSortedDictionary<string, string> Labels, bool LogsDrops, bool IsAudited, PolicyProblem? Problem)
+internal sealed record NamespaceSummary(ImmutableSortedDictionary<string, string> Labels, bool LogsDrops, bool IsAudited, PolicyProblem? Problem)
 {
-    public static NamespaceNote Of(NamespaceObject o)
+    public static NamespaceSummary Of(NamespaceObject o)
     {
         var (logsDrops, problem) = PolicyReader.LogsDrops(o.Metadata);
         var (isAudited, auditProblem) = PolicyReader.IsAudited(o.Metadata);
-        return new NamespaceNote(o.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, logsDrops, isAudited, auditProblem ?? problem);
+        return new NamespaceSummary(o.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, logsDrops, isAudited, auditProblem ?? problem);
     }
 }

@@ -35,18 +35,18 @@ internal static class PolicyParts
             return policies;
         })
         .AddSingleton<IAddStep, PolicyAddStep>()
-        .AddFacts<PolicyFollower>()
+        .AddStatus<PolicyFollower>()
         .AddSingleton(RefusableKind.Of(NetworkPolicyObject.Resource)).AddSingleton(RefusableKind.Of(ClusterNetworkPolicyObject.Resource))
         .AddSingleton(RefusableKind.Of(MultiNetworkPolicyObject.Resource))
         .AddPolicyStatus();
 
     /// <summary>No policies: what an earlier agent knew of them is forgotten.</summary>
-    public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<ForgottenPolicies>().AddPolicyStatus();
+    public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<PolicyCleanup>().AddPolicyStatus();
 
     private static IServiceCollection AddPolicyStatus(this IServiceCollection services) => services
         .AddSingleton<PolicyStatistics>()
         .AddSingleton<IMetricSource, PolicyMetrics>()
-        .AddSingleton<IAdminRoutes>(s => new PolicyRoutes(s.GetRequiredService<EventLoop>(), s.GetRequiredService<NodeReader>(), s.GetService<IPolicyTrials>())
+        .AddSingleton<IAdminRoutes>(s => new PolicyRoutes(s.GetRequiredService<EventLoop>(), s.GetRequiredService<NodeReader>(), s.GetService<IPolicyDryRun>())
         {
             Follower = s.GetService<PolicyFollower>(),
             Statistics = s.GetRequiredService<PolicyStatistics>(),

@@ -11,7 +11,7 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>The admin routes for network policies: rules, peers, recorded connections and dry runs.</summary>
 /// <param name="trials">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
-public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrials? trials) : IAdminRoutes
+public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRun? trials) : IAdminRoutes
 {
     /// <summary>The API server takes objects of 1.5 MiB, and a file may have several.</summary>
     private const int MaxPolicyBytes = 8 * 1024 * 1024;
@@ -42,10 +42,10 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
 
     private async Task<PoliciesAnswer> PresentAsync(CancellationToken cancellationToken)
     {
-        var facts = await reader.ReadAsync(cancellationToken);
+        var status = await reader.ReadAsync(cancellationToken);
         var (known, audited, counts) = await reader.OnLoopAsync(async () => (Follower?.Read(), Follower?.Audited().Policies ?? [],
-            Statistics is null ? null : await Statistics.CountAsync(facts.State, onlyDrops: false, cancellationToken)), cancellationToken);
-        return PolicyAnswers.Policies(facts.Now, counts, known?.Faults ?? [], known?.Conditions ?? []) with { Audited = audited };
+            Statistics is null ? null : await Statistics.CountAsync(status.State, onlyDrops: false, cancellationToken)), cancellationToken);
+        return PolicyAnswers.Policies(status.Now, counts, known?.Faults ?? [], known?.Conditions ?? []) with { Audited = audited };
     }
 
     private async Task PeersAsync(AdminRequest request)
@@ -158,4 +158,4 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyTrial
 /// <param name="Faults">What is wrong with policies, so that a part of them is not applied.</param>
 /// <param name="Conditions">Why the state may be behind the cluster's policies, or let more or less through than they say.</param>
 /// <param name="WatchesPods">Whether this agent watches all pods of the cluster.</param>
-public sealed record PolicyFacts(ImmutableArray<PolicyFaultEntry> Faults, ImmutableArray<string> Conditions, bool WatchesPods);
+public sealed record PolicyFollowerStatus(ImmutableArray<PolicyFaultEntry> Faults, ImmutableArray<string> Conditions, bool WatchesPods);

@@ -90,7 +90,7 @@ internal sealed class PolicyCommand(CommonOptions common)
             await using var output = AnswerStream.Buffered();
             PolicyTestView.Write(answer, files.Others, output);
         }
-        WaitingLine.End();
+        ProgressLine.End();
         foreach (var silent in answer.Silent)
             await Console.Error.WriteLineAsync($"fabric: connections of node {silent.Node} are missing: {silent.Error}");
         return !answer.Cut.IsEmpty ? ExitCode.WouldCut : !answer.Silent.IsEmpty ? ExitCode.Unreachable : ExitCode.Ok;

@@ -8,8 +8,8 @@ namespace Fabric.Policy;
 /// <summary>Shows people what policies would do to the connections that the nodes know.</summary>
 internal static class PolicyTestView
 {
-    private const int MostShown = 50;
-    private const int MostRemedies = 3;
+    private const int MaxShown = 50;
+    private const int MaxRemedies = 3;
     private const int FewPods = 5;
 
     /// <param name="others">Names of objects that were no policies.</param>
@@ -29,7 +29,7 @@ internal static class PolicyTestView
             output.Write("✓ none would be cut\n");
         else
             Connections($"✗ {a.Cut.Length} would be cut:", a.Cut, a.At, output);
-        foreach (var remedy in a.Cut.Select(c => c.Remedy).OfType<string>().Distinct().Take(MostRemedies))
+        foreach (var remedy in a.Cut.Select(c => c.Remedy).OfType<string>().Distinct().Take(MaxRemedies))
             output.Write($"→ {remedy}\n");
         if (!a.Allowed.IsEmpty)
             Connections($"+ {a.Allowed.Length} would be allowed again:", a.Allowed, a.At, output);
@@ -46,14 +46,14 @@ internal static class PolicyTestView
     {
         output.Write($"{heading}\n");
         var table = new Table("  FROM", "TO", "SERVICE", "LAST SEEN", "BECAUSE");
-        foreach (var c in connections.Take(MostShown))
+        foreach (var c in connections.Take(MaxShown))
         {
             var on = c.Network is { } network ? $"@{network}" : "";
             table.Add($"  {c.Source}{on}", c.Target + on, c.Service, c.Open ? "now" : Words.Time(c.Last, now), c.Reason);
         }
         table.Write(output);
-        if (connections.Length > MostShown)
-            output.Write($"  … and {connections.Length - MostShown} more: -o json has all\n");
+        if (connections.Length > MaxShown)
+            output.Write($"  … and {connections.Length - MaxShown} more: -o json has all\n");
     }
 
     private static string Count(int number, string what) => string.Create(CultureInfo.InvariantCulture, $"{number} {what}{(number == 1 ? "" : "s")}");

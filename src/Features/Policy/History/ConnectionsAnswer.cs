@@ -15,29 +15,29 @@ public sealed record ConnectionsAnswer(
     DateTimeOffset? Since,
     string? Fault,
     int LeftOut,
-    ImmutableArray<SeenPod> Pods,
-    ImmutableArray<SeenConnection> Connections);
+    ImmutableArray<RecordedPod> Pods,
+    ImmutableArray<RecordedConnection> Connections);
 
 /// <summary>All connections between the same two addresses to the same port.</summary>
 /// <param name="Network">The virtual network; null: the default one.</param>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="Port">The destination's port; 0 for a protocol without ports.</param>
 /// <param name="Open">Whether there is one now.</param>
-public sealed record SeenConnection(
+public sealed record RecordedConnection(
     NetworkName? Network, IpAddress Source, IpAddress Target, byte Protocol, ushort Port, DateTimeOffset First, DateTimeOffset Last, bool Open);
 
 /// <summary>A pod as policies saw it, and when it was there.</summary>
 /// <param name="Addresses">On the default network.</param>
 /// <param name="Attachments">Addresses on further networks, by the network attachments' <c>namespace/name</c>.</param>
-public sealed record SeenPod(
+public sealed record RecordedPod(
     [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Pod)] string Name,
     [property: Redact(Sensitive.Label, Keys = Sensitive.Identifier)] ImmutableSortedDictionary<string, string> Labels,
     ImmutableArray<IpAddress> Addresses,
     ImmutableSortedDictionary<string, ImmutableArray<IpAddress>> Attachments,
-    ImmutableArray<SeenPort> Ports,
+    ImmutableArray<RecordedPort> Ports,
     DateTimeOffset First,
     DateTimeOffset Last);
 
 /// <summary>A container port that has a name.</summary>
-public sealed record SeenPort(string Name, PortRange Port);
+public sealed record RecordedPort(string Name, PortRange Port);

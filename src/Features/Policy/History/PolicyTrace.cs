@@ -11,8 +11,8 @@ namespace Fabric.Policy;
 internal sealed class PolicyTrace : ITraceStep
 {
     public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends) =>
-        end is JourneyEnd.Dropped dropped && ends.Refusal(dropped.Node.State, dropped.Verdict.Table) is { } ruling
-            ? dropped with { Explanation = new PolicyDrop(ruling) } : end;
+        end is JourneyEnd.Dropped dropped && ends.Refusal(dropped.Node.State, dropped.Verdict.Table) is { } verdict
+            ? dropped with { Explanation = new PolicyDrop(verdict) } : end;
 
     /// <summary>The rule that decided by this flow.</summary>
     public string? Describe(Flow flow, PastNode node, TracedEnds? ends)
@@ -22,26 +22,26 @@ internal sealed class PolicyTrace : ITraceStep
         if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
             return rule.ToString();
         // A rule for everyone on every port is one flow, which does not say its number.
-        return TracedRulings.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
+        return TracedVerdicts.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
     }
 
     public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => PolicyProperties.OfTrace.AddTo(answer,
-        exchange.Fault is JourneyEnd.Dropped { Ruling: { } ruling } end ? TracedPolicy.Of(end.Node.Name, ruling) : null);
+        exchange.Fault is JourneyEnd.Dropped { Ruling: { } verdict } end ? TracedPolicy.Of(end.Node.Name, verdict) : null);
 
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories,
         CancellationToken cancellationToken) =>
-        exchange.Fault is JourneyEnd.Dropped { Verdict.Flow: not null, TrackerFault: null, Ruling: { } ruling } end
-            ? await new PolicyCauses(histories[end.Node.Name]).OfAsync(ruling, end.Node.State, cancellationToken) : null;
+        exchange.Fault is JourneyEnd.Dropped { Verdict.Flow: not null, TrackerFault: null, Ruling: { } verdict } end
+            ? await new PolicyCauses(histories[end.Node.Name]).OfAsync(verdict, end.Node.State, cancellationToken) : null;
 
     public string? FindOverride(Exchange exchange)
     {
-        var ruling = exchange.Fault is JourneyEnd.Dropped dropped ? dropped.Ruling
+        var verdict = exchange.Fault is JourneyEnd.Dropped dropped ? dropped.Ruling
             : exchange.Packet?.End is JourneyEnd.Delivered delivered ? exchange.Ends?.Ask(delivered.Node.State, PolicyDirection.Ingress) : null;
-        return ruling?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
+        return verdict?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
     }
 }
 
-internal sealed record PolicyDrop(PolicyRuling Ruling) : DropExplanation(Ruling.Reason, Ruling.Remedy);
+internal sealed record PolicyDrop(PolicyVerdict Ruling) : DropExplanation(Ruling.Reason, Ruling.Remedy);
 
 public static class PolicyProperties
 {
@@ -56,7 +56,7 @@ public static class PolicyProperties
     extension(JourneyEnd.Dropped dropped)
     {
         /// <summary>What the policies say that ask for the drop; null if none do.</summary>
-        public PolicyRuling? Ruling => (dropped.Explanation as PolicyDrop)?.Ruling;
+        public PolicyVerdict? Ruling => (dropped.Explanation as PolicyDrop)?.Ruling;
     }
 }
 
@@ -68,6 +68,6 @@ public static class PolicyProperties
 public sealed record TracedPolicy(
     NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)
 {
-    public static TracedPolicy Of(NodeName node, PolicyRuling ruling) => new(
-        node, ruling.Pod.Key, ruling.Direction, ruling.Reason, ruling.Rule, [.. ruling.Closest.Select(c => c.ToString())], ruling.Remedy);
+    public static TracedPolicy Of(NodeName node, PolicyVerdict verdict) => new(
+        node, verdict.Pod.Key, verdict.Direction, verdict.Reason, verdict.Rule, [.. verdict.Closest.Select(c => c.ToString())], verdict.Remedy);
 }

@@ -12,7 +12,7 @@ namespace Fabric.Policy;
 public sealed class PeerIndex
 {
     private readonly Dictionary<string, NamespacePods> _namespaces = new(StringComparer.Ordinal);
-    private readonly AddressHolders _holders = new();
+    private readonly AddressOwners _holders = new();
     private readonly Dictionary<string, NodePeer> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<PeerSelector, PeerSet> _sets = [];
     private readonly ScopeIndex<PeerSet> _ofPods = new();

@@ -15,8 +15,8 @@ internal static class ClusterPolicyReader
     public const int HighestPriority = 1000;
 
     /// <summary>The API allows 25 rules, and 25 elements in each list.</summary>
-    public const int MostRules = 60;
-    private const int MostElements = 1000;
+    public const int MaxRules = 60;
+    private const int MaxElements = 1000;
 
     public static PolicyDefinition Read(PolicyRef policy, JsonElement? spec, ProblemList problems)
     {
@@ -78,7 +78,7 @@ internal static class ClusterPolicyReader
     private static IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
-        foreach (var (place, rule) in (list.Items(MostRules) ?? []).Index())
+        foreach (var (place, rule) in (list.Items(MaxRules) ?? []).Index())
         {
             if (!rule.IsObject)
             {
@@ -137,7 +137,7 @@ internal static class ClusterPolicyReader
 
     private static RulePeers? Peers(ObjectField list, PolicyDirection direction)
     {
-        if (list.Items(MostElements) is not { } items)
+        if (list.Items(MaxElements) is not { } items)
             return null;
         if (items.IsEmpty)
         {
@@ -174,7 +174,7 @@ internal static class ClusterPolicyReader
         }
         else if (item["networks"] is { IsMissing: false } networks)
         {
-            blocks.AddRange((networks.Items(MostElements) ?? []).Select(BlockReader.ReadCidr).OfType<Cidr>().Select(cidr => new IpBlock(cidr, [])));
+            blocks.AddRange((networks.Items(MaxElements) ?? []).Select(BlockReader.ReadCidr).OfType<Cidr>().Select(cidr => new IpBlock(cidr, [])));
         }
         else if (Scope(item) is { } pods)
         {
@@ -187,7 +187,7 @@ internal static class ClusterPolicyReader
         ports = null;
         if (list.IsMissing)
             return true;
-        if (list.Items(MostElements) is not { } items)
+        if (list.Items(MaxElements) is not { } items)
             return false;
         if (items.IsEmpty)
             list.Wrong("must have at least one protocol; leave it out for all traffic; the rule matches nothing");

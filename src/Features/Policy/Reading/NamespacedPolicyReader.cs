@@ -10,10 +10,10 @@ namespace Fabric.Policy;
 internal sealed class NamespacedPolicyReader
 {
     /// <summary>Each exception can divide its block into as many parts as its prefix is longer.</summary>
-    private const int MostExceptions = 2000;
-    private const int MostRules = 2000;
-    private const int MostPeers = 2000;
-    private const int MostPorts = 2000;
+    private const int MaxExceptions = 2000;
+    private const int MaxRules = 2000;
+    private const int MaxPeers = 2000;
+    private const int MaxPorts = 2000;
 
     private readonly string _ns;
     private int _exceptions;
@@ -67,7 +67,7 @@ internal sealed class NamespacedPolicyReader
     private IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
-        foreach (var (place, rule) in (list.Items(MostRules) ?? []).Index())
+        foreach (var (place, rule) in (list.Items(MaxRules) ?? []).Index())
         {
             if (rule.HasOnly(peersName, "ports") && Peers(rule[peersName], out var peers) && Ports(rule["ports"], out var ports))
                 yield return new RuleDefinition($"{kind}[{place}]", direction, place, PolicyAction.Accept, peers, ports);
@@ -77,7 +77,7 @@ internal sealed class NamespacedPolicyReader
     private bool Peers(ObjectField list, out RulePeers? peers)
     {
         peers = null;
-        if (list.Items(MostPeers) is not { } items)
+        if (list.Items(MaxPeers) is not { } items)
             return false;
         if (items.IsEmpty)
             return true;
@@ -106,9 +106,9 @@ internal sealed class NamespacedPolicyReader
         if (BlockReader.Read(field) is not { } block)
             return null;
         _exceptions += block.Except.Length;
-        if (_exceptions <= MostExceptions)
+        if (_exceptions <= MaxExceptions)
             return block;
-        field["except"].Wrong($"a policy may have at most {MostExceptions} exceptions: make several policies of it; this block matches nothing");
+        field["except"].Wrong($"a policy may have at most {MaxExceptions} exceptions: make several policies of it; this block matches nothing");
         return null;
     }
 
@@ -123,7 +123,7 @@ internal sealed class NamespacedPolicyReader
     private static bool Ports(ObjectField list, out RulePorts? ports)
     {
         ports = null;
-        if (list.Items(MostPorts) is not { } items)
+        if (list.Items(MaxPorts) is not { } items)
             return false;
         if (items.IsEmpty)
             return true;

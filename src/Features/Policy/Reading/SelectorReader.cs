@@ -7,8 +7,8 @@ namespace Fabric.Policy;
 /// <summary>Reads label selectors (LabelSelector in apimachinery's meta/v1).</summary>
 internal static partial class SelectorReader
 {
-    private const int MostRequirements = 1000;
-    private const int MostValues = 10_000;
+    private const int MaxRequirements = 1000;
+    private const int MaxValues = 10_000;
 
     /// <returns>Null: it can't be read. A missing selector is the empty one; where that has another meaning, the caller asks first.</returns>
     public static LabelSelector? Read(ObjectField field)
@@ -27,9 +27,9 @@ internal static partial class SelectorReader
         // A requirement too many would be one that is not asked for.
         if (field["matchExpressions"].Items(int.MaxValue) is not { } expressions)
             return null;
-        if (expressions.Length > MostRequirements)
+        if (expressions.Length > MaxRequirements)
         {
-            field["matchExpressions"].Wrong($"there may be at most {MostRequirements}");
+            field["matchExpressions"].Wrong($"there may be at most {MaxRequirements}");
             return null;
         }
         requirements.AddRange(expressions.Select(Expression));
@@ -55,9 +55,9 @@ internal static partial class SelectorReader
         if (field["values"].Items(int.MaxValue) is not { } items)
             return null;
         var hasValues = @operator is LabelOperator.In or LabelOperator.NotIn;
-        if (hasValues ? items.Length is 0 or > MostValues : items.Length > 0)
+        if (hasValues ? items.Length is 0 or > MaxValues : items.Length > 0)
         {
-            field["values"].Wrong(hasValues ? $"{name} needs 1 to {MostValues} values" : $"{name} takes no values");
+            field["values"].Wrong(hasValues ? $"{name} needs 1 to {MaxValues} values" : $"{name} takes no values");
             return null;
         }
         var values = items.Select(Value).ToImmutableArray();

@@ -13,7 +13,7 @@ public sealed class NodePolicies
 {
     private readonly Dictionary<PolicyRef, NodePolicy> _policies = [];
     private readonly ScopeIndex<NodePolicy> _bySubject = new();
-    private readonly PriorityPlaces _places = new();
+    private readonly PriorityAllocator _places = new();
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
     private readonly HashSet<string> _logging = new(StringComparer.Ordinal);
     private readonly HashSet<string> _auditing = new(StringComparer.Ordinal);

@@ -32,7 +32,7 @@ public sealed class RoutingAgentFeature : AgentFeature
             var cluster = s.GetRequiredService<ClusterLink>();
             return s.Make<RoutingController>((Func<bool>)(() => cluster is { StoreFault: null, HasSynced: true } && !cluster.AbsentMembers.Any()));
         })
-        .AddSingleton<RoutingStatus>().AddFacts<RoutingStatus>()
+        .AddSingleton<RoutingStatus>().AddStatus<RoutingStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<RoutingStatus>());
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddSingleton<IDirectNetwork, LinuxDirectNetwork>();

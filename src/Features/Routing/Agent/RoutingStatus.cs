@@ -5,27 +5,27 @@ using Fabric.Messages;
 namespace Fabric.Routing.Agent;
 
 /// <summary>Direct routing in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
-internal sealed class RoutingStatus(NodeOptions options, RoutingController controller) : IFactSource, IMetricSource
+internal sealed class RoutingStatus(NodeOptions options, RoutingController controller) : IStatusSource, IMetricSource
 {
     private const string Condition = RoutingFeature.Condition;
 
-    public NodeFacts AddTo(NodeFacts facts)
+    public AgentStatus AddTo(AgentStatus status)
     {
         if (options.RoutingMode == RoutingMode.Tunnel)
         {
-            return facts.State.Bridge.Configured?.DirectMtuBytes is null ? facts
-                : facts.WithConditions(controller.Fault ?? "this node returns to tunnels: it accepts direct packets until all agents have been up for a while");
+            return status.State.Bridge.Configured?.DirectMtuBytes is null ? status
+                : status.WithConditions(controller.Fault ?? "this node returns to tunnels: it accepts direct packets until all agents have been up for a while");
         }
-        var paths = facts.State.Routing.Paths.Values.ToLookup(path => path.Kind);
+        var paths = status.State.Routing.Paths.Values.ToLookup(path => path.Kind);
         var fault = controller.Fault ?? Explain([.. paths[PathKind.Fallback]]);
-        return facts.WithConditions(fault).WithObjectCondition(fault is null
+        return status.WithConditions(fault).WithObjectCondition(fault is null
             ? new NodeCondition(Condition, true, "Direct", $"{paths[PathKind.Direct].Count()} pod CIDRs of peers are routed directly")
             : new NodeCondition(Condition, false, controller.Fault is null ? "ProbesFail" : "NotSetUp", fault));
     }
 
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
-        var state = facts.State;
+        var state = status.State;
         var paths = state.Tunnels.Values.SelectMany(t => t.PodCidrs.Select(cidr => state.Routing.PathTo(t.Peer, cidr)?.Kind ?? PathKind.Tunnel)).ToList();
         metrics.Set("fabric_peer_paths", "Pod CIDRs of peers by their path: direct, tunnel, or fallback to the tunnel after failed probes.", "path",
             Enum.GetValues<PathKind>().Select(kind => (Names.Of(kind), (double)paths.Count(path => path == kind))));

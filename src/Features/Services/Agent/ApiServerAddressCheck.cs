@@ -10,7 +10,7 @@ namespace Fabric.Services.Agent;
 /// <summary>Reports that agents know the API server only by a ClusterIP that they serve themselves. Running nodes work, but a new one can't start.</summary>
 /// <param name="read">As <see cref="ApiServerAddress.Read()"/>; called on any thread.</param>
 internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, Func<ApiServerAddress?> read, TimeProvider time, AgentLog log)
-    : IAgentPart, IFactSource
+    : IAgentPart, IStatusSource
 {
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
 
@@ -18,7 +18,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
 
     public bool BeginsAtOnce => true;
 
-    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Fault);
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Fault);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

@@ -15,10 +15,10 @@ namespace Fabric.Services.Agent;
 /// What was true last holds without the API and after a restart. Nothing is compared before the API has told all Services and EndpointSlices once: what has
 /// not been read yet would look like what is gone. Lives on the event loop.
 /// </remarks>
-internal sealed class ServiceFollower : IAgentPart, IFactSource
+internal sealed class ServiceFollower : IAgentPart, IStatusSource
 {
     /// <summary>How long the start waits for the Node object, whose zone decides which endpoints are near.</summary>
-    private static readonly TimeSpan ZoneWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ZoneTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>What changes within this time is one event of the journal.</summary>
     private static readonly TimeSpan RecordEvery = TimeSpan.FromSeconds(1);
@@ -26,7 +26,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     /// <summary>Services that are looked at in one turn of the event loop.</summary>
     private const int ServicesPerTurn = 200;
 
-    private const int MostReasons = 5;
+    private const int MaxReasons = 5;
 
     private static readonly ObjectQuery Served = new(LabelSelector: ServiceObjectReader.Selector);
 
@@ -73,9 +73,10 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
         _fold.Set(_journal.State.With(_options.Services, _journal.State.AreRead));
     }
 
-    public ServiceFacts Read() => new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
+    public ServiceProxyStatus Read() =>
+        new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
 
-    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions(Conditions());
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
     /// <summary>Follows the cluster's Services until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -100,7 +101,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     /// <summary>Reads the EndpointSlices anew if the node comes into another zone, which hardly ever happens.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
-        await _own.Changed.UntilAsync(() => _own.Current is not null, ZoneWithin, _time, cancellationToken);
+        await _own.Changed.UntilAsync(() => _own.Current is not null, ZoneTimeout, _time, cancellationToken);
         while (true)
         {
             var zone = ZoneOf(_own.Current);
@@ -126,7 +127,7 @@ internal sealed class ServiceFollower : IAgentPart, IFactSource
     private void Heard(string kind, ObjectKey key, bool isNothing, Action tell)
     {
         tell();
-        if (_fold.State.Services.AreRead && _reasons.Count < MostReasons)
+        if (_fold.State.Services.AreRead && _reasons.Count < MaxReasons)
             _reasons.Add($"{kind} {key} {(isNothing ? "serves nothing" : "changed")}");
         else
             _moreReasons++;

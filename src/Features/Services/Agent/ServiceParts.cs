@@ -29,10 +29,11 @@ internal static class ServiceParts
             var (follower, check) = (s.GetRequiredService<ServiceFollower>(), s.GetService<ApiServerAddressCheck>());
             return new ServiceRoutes(s.GetRequiredService<NodeReader>(), s.GetRequiredService<TimeProvider>(), Read, () => follower.Journal);
 
-            ServiceFacts Read() => follower.Read() is var known && check?.Fault is { } fault ? known with { Conditions = known.Conditions.Add(fault) } : known;
+            ServiceProxyStatus Read() =>
+                follower.Read() is var known && check?.Fault is { } fault ? known with { Conditions = known.Conditions.Add(fault) } : known;
         })
         .AddSingleton(RefusableKind.Of(ServiceObject.Resource))
-        .AddFacts<ServiceFollower>();
+        .AddStatus<ServiceFollower>();
 
     /// <summary>Load balancers ask this node whether it takes connections, as they ask kube-proxy.</summary>
     public static IServiceCollection AddServiceHealth(this IServiceCollection services, IPEndPoint address) => services.AddPart(s =>
@@ -44,9 +45,9 @@ internal static class ServiceParts
     /// <summary>For an agent in a pod that serves all Services, and so the API server's ClusterIP too.</summary>
     public static IServiceCollection AddApiServerAddressCheck(this IServiceCollection services, NodeOptions options) => services
         .AddPart(s => s.Make<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
-        .AddFacts<ApiServerAddressCheck>();
+        .AddStatus<ApiServerAddressCheck>();
 
     /// <summary>No Services: the host translates, by kube-proxy.</summary>
     public static IServiceCollection AddNoServices(this IServiceCollection services) =>
-        services.AddPart<ForgottenServices>().AddSingleton<IAdminRoutes, ServiceRoutes>();
+        services.AddPart<ServiceCleanup>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

@@ -9,7 +9,8 @@ namespace Fabric.Services.Agent;
 /// <summary>The admin routes for Services and their events.</summary>
 /// <param name="status">Called on the event loop; null if Services are off.</param>
 /// <param name="journal">Null if Services are off.</param>
-public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<ServiceFacts>? status = null, Func<INodeJournal>? journal = null) : IAdminRoutes
+public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<ServiceProxyStatus>? status = null, Func<INodeJournal>? journal = null)
+    : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -45,4 +46,4 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
 /// <summary>What the agent knows of Services beside the node's state.</summary>
 /// <param name="Faults">What is wrong with Services, so that a part of them is not served.</param>
 /// <param name="Conditions">Why the state may be behind what the API says.</param>
-public sealed record ServiceFacts(ImmutableArray<ServiceFaultEntry> Faults, ImmutableArray<string> Conditions);
+public sealed record ServiceProxyStatus(ImmutableArray<ServiceFaultEntry> Faults, ImmutableArray<string> Conditions);

@@ -8,7 +8,7 @@ namespace Fabric.Services;
 /// <summary>One port of a Service in one address family, as a node serves it. A Service with two ports and both families has four.</summary>
 /// <remarks>Of all frontends of a node, no two have the same address, protocol and port, nor the same family, protocol and node port.</remarks>
 /// <param name="Id">
-/// 1 to <see cref="MostId"/>. It stands in flows and groups, so a frontend keeps it as long as it exists, also over restarts and whatever changes of it. One
+/// 1 to <see cref="MaxId"/>. It stands in flows and groups, so a frontend keeps it as long as it exists, also over restarts and whatever changes of it. One
 /// that is free again is the last to be given anew.
 /// </param>
 /// <param name="Name">The Service's.</param>
@@ -30,10 +30,10 @@ public sealed record ServiceFrontend(
     ImmutableArray<ServiceEndpoint> Endpoints)
 {
     /// <summary>Of more endpoints, those of the node and then those of the lowest addresses serve.</summary>
-    public const int MostEndpoints = 10_000;
+    public const int MaxEndpoints = 10_000;
 
     /// <summary>20 bits, so that a register or a group's number has room for more.</summary>
-    public const uint MostId = (1 << 20) - 1;
+    public const uint MaxId = (1 << 20) - 1;
 
     /// <summary>
     /// For how many seconds after its last connection a client keeps its endpoint: 1 to 86,400; 0: each connection may have another one. The client is its

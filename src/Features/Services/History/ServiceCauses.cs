@@ -6,7 +6,7 @@ namespace Fabric.Services;
 /// <summary>Says which endpoints of a Service came or went with an event.</summary>
 internal static class ServiceCauses
 {
-    private const int MostNamed = 5;
+    private const int MaxNamed = 5;
 
     /// <summary>The event alone: what led to it happened in the Kubernetes API.</summary>
     public static CauseChain Of(VerdictFlip flip, ServicesChanged e)
@@ -22,8 +22,8 @@ internal static class ServiceCauses
             ImmutableArray<ServiceEndpoint> all = [.. endpoints];
             if (all.IsEmpty)
                 yield break;
-            var named = string.Join(", ", all.Take(MostNamed).Select(endpoint => NameOf(flip.NodesBefore, endpoint)));
-            yield return $"{named}{(all.Length > MostNamed ? $" and {all.Length - MostNamed} more" : "")} {(all.Length == 1 ? one : many)}";
+            var named = string.Join(", ", all.Take(MaxNamed).Select(endpoint => NameOf(flip.NodesBefore, endpoint)));
+            yield return $"{named}{(all.Length > MaxNamed ? $" and {all.Length - MaxNamed} more" : "")} {(all.Length == 1 ? one : many)}";
         }
     }
 

@@ -9,7 +9,7 @@ namespace Fabric.Services;
 internal sealed class ServiceTrace : ITraceStep, IDryRunSource
 {
     public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuestion question) =>
-        AskedService.Find(nodes, question, destination) is not { } service ? destination : destination with
+        TracedService.Find(nodes, question, destination) is not { } service ? destination : destination with
         {
             Findings = destination.Findings.Add(service), Fault = service.Fault, Journal = ServiceHistory.Instance,
             Endpoints = service.Endpoints.Select(endpoint => service.To(endpoint, question)),
@@ -24,7 +24,7 @@ internal sealed class ServiceTrace : ITraceStep, IDryRunSource
             + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml";
 
     public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuestion question) =>
-        e is ServicesChanged change && AskedService.IsChangedBy(change, last.Service, question);
+        e is ServicesChanged change && TracedService.IsChangedBy(change, last.Service, question);
 
     /// <summary>One pod of each family connects to each Service.</summary>
     public IEnumerable<PacketQuestion> PacketsOf(NodeState state, string stateDirectory)
@@ -42,6 +42,6 @@ public static class ServiceProperties
     extension(Exchange exchange)
     {
         /// <summary>The Service that was asked; null if the packet was to something else, or if the host translates it.</summary>
-        public AskedService? Service => exchange.Destination.Find<AskedService>();
+        public TracedService? Service => exchange.Destination.Find<TracedService>();
     }
 }

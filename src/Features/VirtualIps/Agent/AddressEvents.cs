@@ -12,7 +12,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>All agents know the same, so only the one with the singletons says it. Lives on the event loop.</remarks>
 /// <param name="known">Who has which address, and where that is; null until it has been read.</param>
 /// <param name="isSpeaker">Whether this agent is the one to say it.</param>
-internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressPlaces.State? Places)> known,
+internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Places)> known,
     Func<bool> isSpeaker, TimeProvider time, AgentLog log) : IAgentPart
 {
     public const string Placed = "FabricAddressPlaced";
@@ -39,7 +39,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
 
     private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
     {
-        if (known() is not ({ } addresses, { } places))
+        if (known() is not ({ } addresses, { } assignments))
             return true;
         // Other kinds of holders say it in their own way.
         var services = addresses.Held.SelectMany(h => h.Value.Select(u => (u.Holder, Address: h.Key)))
@@ -49,8 +49,8 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         foreach (var service in services)
         {
             var since = _said.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - NewFor);
-            ImmutableArray<(IpAddress Address, AddressPlaces.Place Place)> changed =
-                [.. service.Where(places.Places.ContainsKey).Select(a => (a, places.Places[a])).Where(p => p.Item2.Since > since)];
+            ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed =
+                [.. service.Where(assignments.Places.ContainsKey).Select(a => (a, assignments.Places[a])).Where(p => p.Item2.Since > since)];
             if (changed.IsEmpty || changed.Any(p => p.Place.Node is null && time.GetUtcNow() - p.Place.Since < UnansweredFor))
                 continue;
             if (!await TrySayAsync(service.Key, changed, cancellationToken))
@@ -62,7 +62,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
     }
 
     private async Task<bool> TrySayAsync(
-        AddressHolder service, ImmutableArray<(IpAddress Address, AddressPlaces.Place Place)> changed, CancellationToken cancellationToken)
+        AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed, CancellationToken cancellationToken)
     {
         var text = string.Join("; ", changed.GroupBy(c => (c.Place.Node, c.Place.Reason)).Select(same =>
             $"{(same.Key.Node is { } at ? $"node {at}" : "no node")} announces {string.Join(", ", same.Select(c => c.Address))}: {same.Key.Reason}"));

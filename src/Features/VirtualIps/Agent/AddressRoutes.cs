@@ -5,15 +5,16 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The admin routes for virtual IPs: their owners, and the nodes that announce them.</summary>
 /// <param name="read">Called on the event loop.</param>
-public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.State? Addresses, KnownPlaces Places)> read) : IAdminRoutes
+public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.State? Addresses, KnownAssignments Places)> read) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new(VirtualIpPaths.Addresses, AddressesAsync), new(VirtualIpPaths.AddressPlaces, AssignmentsAsync, "after")];
+    public IEnumerable<AdminRoute> Routes => [new(VirtualIpPaths.Addresses, AddressesAsync), new(VirtualIpPaths.AddressAssignments, AssignmentsAsync, "after")];
 
     private async Task AddressesAsync(AdminRequest request)
     {
-        var facts = await reader.ReadAsync(request.Aborted);
-        var (addresses, places) = await reader.OnLoopAsync(() => Task.FromResult(read()), request.Aborted);
-        var answer = FloatingAnswers.Addresses(facts.Now, addresses ?? new ClusterAddresses().Initial, places.State, NodeAnswers.Cluster(facts.Cluster));
+        var status = await reader.ReadAsync(request.Aborted);
+        var (addresses, assignments) = await reader.OnLoopAsync(() => Task.FromResult(read()), request.Aborted);
+        var answer = VirtualIpAnswers.Addresses(status.Now, addresses ?? new ClusterAddresses().Initial, assignments.State,
+            NodeAnswers.Cluster(status.Cluster));
         await request.WriteAsync(answer, VirtualIpAnswerJson.Default.AddressesAnswer);
     }
 

@@ -16,17 +16,17 @@ internal sealed partial class AddressWatch
     /// <summary>How often it makes sure again while nothing else has changed.</summary>
     private static readonly TimeSpan ConfirmEvery = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan StoreAnswersWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreAnswersTimeout = TimeSpan.FromSeconds(1);
 
     private (ImmutableSortedSet<NodeName> Silent, long At)? _confirmed;
 
     private async Task<bool> IsCutOffAsync(ImmutableArray<NodeName> guards, List<NodeName> asked, CancellationToken cancellationToken)
     {
         var silent = guards.Where(IsSilent).ToImmutableSortedSet();
-        var isLost = !silent.IsEmpty || asked.Count > 0 && asked.All(IsSilent) || places.IsAlone;
+        var isLost = !silent.IsEmpty || asked.Count > 0 && asked.All(IsSilent) || assignments.IsAlone;
         // One that was cut off has missed what became of its addresses, and the watch of the store needs a moment to tell.
         var isSure = IsUpToDate && !_isCutOff;
-        if (isSure && !isLost && !places.IsInterrupted)
+        if (isSure && !isLost && !assignments.IsInterrupted)
         {
             _confirmed = null;
             return false;
@@ -47,8 +47,8 @@ internal sealed partial class AddressWatch
     private async Task<bool> MakeSureAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)
     {
         using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var agents = WithinAsync(StoreAnswersWithin, token => places.AskAgentsAsync(others, token), asking.Token);
-        var hasStore = await WithinAsync(StoreAnswersWithin, token => places.AskAsync(null, token), cancellationToken) is not null;
+        var agents = WithinAsync(StoreAnswersTimeout, token => assignments.AskAgentsAsync(others, token), asking.Token);
+        var hasStore = await WithinAsync(StoreAnswersTimeout, token => assignments.AskAsync(null, token), cancellationToken) is not null;
         if (hasStore)
             asking.Cancel();
         return await agents || hasStore;

@@ -16,11 +16,11 @@ namespace Fabric.VirtualIps.Agent;
 /// </remarks>
 /// <param name="hasSwitch">Whether Open vSwitch answers.</param>
 internal sealed partial class AddressWatch(
-    NodeName self, IAddressPlaces places, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, AgentLog log)
+    NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan AnswersWithin = TimeSpan.FromMilliseconds(450);
+    private static readonly TimeSpan AnswersTimeout = TimeSpan.FromMilliseconds(450);
 
     /// <summary>After this a node that is watched loses its addresses.</summary>
     private static readonly TimeSpan SilentFor = TimeSpan.FromMilliseconds(2_500);
@@ -28,7 +28,7 @@ internal sealed partial class AddressWatch(
     /// <summary>The same if no other machine answers either, though there are some. It may be this one that is cut off.</summary>
     private static readonly TimeSpan AllSilentFor = TimeSpan.FromSeconds(6);
 
-    private static readonly TimeSpan TellsWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TellsTimeout = TimeSpan.FromSeconds(2);
 
     private const int LeastAsked = 3;
 
@@ -40,10 +40,10 @@ internal sealed partial class AddressWatch(
     /// <summary>What an agent knew before a longer pause may be wrong. One look at the others takes less, whatever fails.</summary>
     private static readonly TimeSpan UpToDateFor = TimeSpan.FromSeconds(5);
 
-    private readonly PeerMachines _machines = new(probe, time);
+    private readonly PeerLiveness _machines = new(probe, time);
     private long _connectedAt = time.GetTimestamp();
     private long? _lookedAt;
-    private (AddressPlaces.Failure? Failure, long At)? _well;
+    private (AddressAssignments.Failure? Failure, long At)? _well;
     private Task _telling = Task.CompletedTask;
     private bool _isCutOff;
     private bool _hasHadSwitch;
@@ -64,11 +64,11 @@ internal sealed partial class AddressWatch(
     {
         while (true)
         {
-            var (seen, began) = (places.Changes.Count, time.GetTimestamp());
-            if (places.State is { Places.IsEmpty: true, Failed.IsEmpty: true })
+            var (seen, began) = (assignments.Changes.Count, time.GetTimestamp());
+            if (assignments.State is { Places.IsEmpty: true, Failed.IsEmpty: true })
             {
                 // Nothing is to be watched in a cluster without such addresses.
-                await places.Changes.WaitAsync(seen, cancellationToken);
+                await assignments.Changes.WaitAsync(seen, cancellationToken);
                 Looked();
                 continue;
             }
@@ -81,12 +81,12 @@ internal sealed partial class AddressWatch(
     private async Task LookAsync(CancellationToken cancellationToken)
     {
         // An agent that has just started may not reach the store, and goes by the peers that its journal has.
-        var nodes = places.State?.FitNodes() ?? [.. fold.State.Tunnels.Keys];
+        var nodes = assignments.State?.FitNodes() ?? [.. fold.State.Tunnels.Keys];
         var (guards, watched) = (AddressGuards.Of(self, nodes), AddressGuards.WatchedBy(self, nodes));
         // Whoever misses one machine needs to hear of another to know that the fault is not its own.
         var asked = guards.Union(watched).ToList();
         asked.AddRange(fold.State.Tunnels.Keys.Where(n => !asked.Contains(n)).Take(LeastAsked - asked.Count));
-        await _machines.AskAsync(AddressesOf(asked), AnswersWithin, cancellationToken);
+        await _machines.AskAsync(AddressesOf(asked), AnswersTimeout, cancellationToken);
         Judge(await IsCutOffAsync(guards, asked, cancellationToken));
         Looked();
         _well = WellSince(guards);
@@ -128,23 +128,23 @@ internal sealed partial class AddressWatch(
     }
 
     /// <summary>Since when this node could answer, and which failure of it the cluster knew then. Null: it can't.</summary>
-    private (AddressPlaces.Failure? Failure, long At)? WellSince(ImmutableArray<NodeName> guards)
+    private (AddressAssignments.Failure? Failure, long At)? WellSince(ImmutableArray<NodeName> guards)
     {
         // Guards that don't reach this node would report it again at once.
         if (Trouble is not null || guards.Any(g => _machines.NoWordFrom(g) >= InDoubtAfter))
             return null;
-        var failure = places.State?.Failed.GetValueOrDefault(self);
+        var failure = assignments.State?.Failed.GetValueOrDefault(self);
         return _well is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
     }
 
     /// <summary>What the cluster is to hear: which node can't answer any more, or that this one can again.</summary>
-    private IEnumerable<AddressPlaces.Command> News(ImmutableArray<NodeName> watched)
+    private IEnumerable<AddressAssignments.Command> News(ImmutableArray<NodeName> watched)
     {
         if (Trouble is { } trouble)
-            return places.State?.IsFit(self) == true ? [new AddressPlaces.Command.Fail(self, trouble)] : [];
+            return assignments.State?.IsFit(self) == true ? [new AddressAssignments.Command.Fail(self, trouble)] : [];
         if (_well is { Failure: not null } well && time.GetElapsedTime(well.At) >= WellFor)
-            return [new AddressPlaces.Command.Return(self)];
-        return watched.Where(IsLost).Select(n => new AddressPlaces.Command.Fail(
+            return [new AddressAssignments.Command.Return(self)];
+        return watched.Where(IsLost).Select(n => new AddressAssignments.Command.Fail(
             n, $"its machine has not answered node {self} for {_machines.SilenceOf(n)!.Value.TotalSeconds:0.0} s", self));
     }
 
@@ -154,10 +154,10 @@ internal sealed partial class AddressWatch(
         return _machines.SilenceOf(node) >= (isSure ? SilentFor : AllSilentFor);
     }
 
-    private async Task TellAsync(AddressPlaces.Command news, CancellationToken cancellationToken)
+    private async Task TellAsync(AddressAssignments.Command news, CancellationToken cancellationToken)
     {
-        var newest = await WithinAsync(TellsWithin, token => places.AskAsync(news, token), cancellationToken);
-        if (news is AddressPlaces.Command.Fail { By: not null } lost && newest?.Failed.ContainsKey(lost.Node) == true)
+        var newest = await WithinAsync(TellsTimeout, token => assignments.AskAsync(news, token), cancellationToken);
+        if (news is AddressAssignments.Command.Fail { By: not null } lost && newest?.Failed.ContainsKey(lost.Node) == true)
             log.Warn($"node {lost.Node} loses its addresses: {lost.Reason}");
     }
 

@@ -8,12 +8,12 @@ namespace Fabric.VirtualIps.Agent;
 internal interface IVirtualIpAnnouncer
 {
     /// <summary>The addresses that a node should announce by this protocol.</summary>
-    ImmutableArray<IpAddress> Select(AddressPlaces.State places, NodeName node);
+    ImmutableArray<IpAddress> Select(AddressAssignments.State assignments, NodeName node);
 
     /// <summary>The addresses that are announced now; an earlier agent may have announced them.</summary>
     Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken);
 
     /// <summary>Announces exactly these addresses, and withdraws all others. It is repeated every few seconds while there are any.</summary>
-    /// <param name="places">Null while the cluster can't be read: the addresses keep the settings of an earlier agent.</param>
-    Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressPlaces.State? places, CancellationToken cancellationToken);
+    /// <param name="assignments">Null while the cluster can't be read: the addresses keep the settings of an earlier agent.</param>
+    Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? assignments, CancellationToken cancellationToken);
 }

@@ -5,13 +5,13 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The one node to which an address is assigned answers ARP and NDP for it.</summary>
 /// <remarks>The kernel drops addresses that are not renewed. So a restart of the agent moves nothing, and a dead agent can't keep them.</remarks>
-internal sealed class Layer2Announcer(IFloatingAddresses kernel) : IVirtualIpAnnouncer
+internal sealed class Layer2Announcer(IVirtualIpDriver kernel) : IVirtualIpAnnouncer
 {
-    public ImmutableArray<IpAddress> Select(AddressPlaces.State places, NodeName node) => places.At(node);
+    public ImmutableArray<IpAddress> Select(AddressAssignments.State assignments, NodeName node) => assignments.At(node);
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => kernel.ReadAsync(cancellationToken);
 
-    public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressPlaces.State? places, CancellationToken cancellationToken) =>
-        places is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressPlaces.HeldAtMost, cancellationToken)
-        : kernel.HoldAsync([.. addresses.Select(a => new VirtualIp(a, places!.Places[a].Binding))], AddressPlaces.HeldAtMost, cancellationToken);
+    public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? assignments, CancellationToken cancellationToken) =>
+        assignments is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressAssignments.HeldAtMost, cancellationToken)
+        : kernel.HoldAsync([.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.HeldAtMost, cancellationToken);
 }

@@ -18,7 +18,7 @@ internal static class VirtualIpParts
     /// <summary>This node answers for addresses of the cluster that are placed here, and notices when another one can't any more.</summary>
     public static IServiceCollection AddAddresses(this IServiceCollection services) => services
         .AddClusterStream(ClusterAddresses.Stream, VirtualIpStreams.Addresses)
-        .AddClusterStream(AddressPlaces.Stream, VirtualIpStreams.AddressPlaces)
+        .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
         .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
             : new KubernetesAddressObjects(api, s.GetServices<Func<SingletonTerm, IAddressClaimSource>>().Select(create => create(term)),
                 s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetRequiredService<AgentLog>().Warn))
@@ -27,10 +27,10 @@ internal static class VirtualIpParts
         .AddSingleton(s =>
         {
             var remoting = s.GetService<AgentRemoting>();
-            return new OtherAgents(() => remoting?.IsCutOff == true, new RemotePlaces(remoting, s.GetRequiredService<NodeFold>()).AskAsync);
+            return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(remoting, s.GetRequiredService<NodeFold>()).AskAsync);
         })
-        .AddSingleton<ClusterPlaces>()
-        .AddSingleton<IAddressPlaces>(s => s.GetRequiredService<ClusterPlaces>())
+        .AddSingleton<ClusterAssignments>()
+        .AddSingleton<IAddressAssignments>(s => s.GetRequiredService<ClusterAssignments>())
         .AddSingleton(s =>
         {
             var ovs = s.GetRequiredService<ISwitch>();
@@ -38,11 +38,11 @@ internal static class VirtualIpParts
         })
         .AddSingleton<IVirtualIpAnnouncer, Layer2Announcer>()
         .AddPart(s => s.Make<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))
-        .AddFacts<VirtualIpSpeaker>()
+        .AddStatus<VirtualIpSpeaker>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<VirtualIpSpeaker>())
         .AddSingleton<IAdminRoutes>(s =>
         {
-            var cluster = s.GetRequiredService<ClusterPlaces>();
+            var cluster = s.GetRequiredService<ClusterAssignments>();
             return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Known));
         });
 
@@ -60,16 +60,16 @@ internal static class VirtualIpParts
 
     public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddPart(s =>
     {
-        var (cluster, places) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterPlaces>());
-        Func<(ClusterAddresses.State?, AddressPlaces.State?)> known = () => (places.Addresses, places.State);
+        var (cluster, assignments) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterAssignments>());
+        Func<(ClusterAddresses.State?, AddressAssignments.State?)> known = () => (assignments.Addresses, assignments.State);
         return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
     });
 
-    public static LinuxFloatingAddresses OpenFloatingAddresses(IServiceProvider services)
+    public static LinuxVirtualIpDriver OpenDriver(IServiceProvider services)
     {
         try
         {
-            return new LinuxFloatingAddresses(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
+            return new LinuxVirtualIpDriver(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
                 services.GetRequiredService<AgentLog>().Warn);
         }
         catch (SystemCallException e)

@@ -9,7 +9,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Keeps one protocol's announcements equal to the addresses that it selects for this node. A node that can't forward withdraws all.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class VirtualIpReconciler(
-    NodeName self, IAddressPlaces places, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, AgentLog log)
+    NodeName self, IAddressAssignments assignments, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan RenewEvery = TimeSpan.FromSeconds(5);
 
@@ -28,11 +28,11 @@ internal sealed class VirtualIpReconciler(
     {
         // An earlier agent may have left some. They stay if the cluster can't be asked, and this node may answer at all.
         Announced = await ReadAsync(cancellationToken);
-        if (!Announced.IsEmpty && places.State is null)
+        if (!Announced.IsEmpty && assignments.State is null)
             await _woken.WaitAsync(RenewEvery, time, cancellationToken);
         while (true)
         {
-            var wanted = watch.Trouble is not null ? [] : places.State is { } state ? announcer.Select(state, self) : Announced;
+            var wanted = watch.Trouble is not null ? [] : assignments.State is { } state ? announcer.Select(state, self) : Announced;
             if (wanted.IsEmpty && Announced.IsEmpty)
                 await _woken.WaitAsync(cancellationToken);
             // Another node may have them by now, and its neighbours must not hear that they are here again.
@@ -67,18 +67,18 @@ internal sealed class VirtualIpReconciler(
         var fault = (KernelException?)null;
         try
         {
-            await announcer.AnnounceAsync(wanted, places.State, cancellationToken);
+            await announcer.AnnounceAsync(wanted, assignments.State, cancellationToken);
         }
         catch (KernelException e)
         {
             fault = e;
         }
         foreach (var address in wanted.Except(Announced))
-            log.Info($"this node announces {address} now: {places.State?.Places.GetValueOrDefault(address)?.Reason}");
+            log.Info($"this node announces {address} now: {assignments.State?.Places.GetValueOrDefault(address)?.Reason}");
         // After a failure that passes, the machine may still have what was to go.
         var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
         foreach (var address in Announced.Except(wanted).Except(left))
-            log.Info($"this node no longer announces {address}: {watch.Trouble ?? places.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released"}");
+            log.Info($"this node no longer announces {address}: {watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released"}");
         Announced = [.. wanted, .. left];
         Note(fault);
         return fault is null;

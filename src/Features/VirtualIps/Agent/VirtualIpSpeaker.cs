@@ -9,14 +9,14 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Announces virtual IPs from this node by each registered protocol. A protocol that fails does not delay the others.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEnumerable<IVirtualIpAnnouncer> announcers, AddressWatch watch,
-    TimeProvider time, AgentLog log) : IAgentPart, IFactSource, IMetricSource
+internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assignments, IEnumerable<IVirtualIpAnnouncer> announcers, AddressWatch watch,
+    TimeProvider time, AgentLog log) : IAgentPart, IStatusSource, IMetricSource
 {
     private readonly ImmutableArray<VirtualIpReconciler> _reconcilers =
-        [.. announcers.Select(announcer => new VirtualIpReconciler(self, places, announcer, watch, time, log))];
+        [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, time, log))];
 
     // Metrics read it off the event loop.
-    private volatile AddressPlaces.State? _followed;
+    private volatile AddressAssignments.State? _followed;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -24,9 +24,9 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEn
         await TaskGroup.RunAsync(term => [watch.RunAsync(term), FollowAsync(term), .. _reconcilers.Select(r => r.RunAsync(term))], cancellationToken);
     }
 
-    public NodeFacts AddTo(NodeFacts facts) => facts.WithConditions([.. _reconcilers.Select(r => r.Fault)]);
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions([.. _reconcilers.Select(r => r.Fault)]);
 
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         metrics.Set("fabric_addresses_answered", "Virtual IPs that this node announces.", _reconcilers.SelectMany(r => r.Announced).Distinct().Count());
         metrics.Set("fabric_addresses_unanswered", "Allocated virtual IPs that no node announces.",
@@ -40,10 +40,10 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressPlaces places, IEn
             reconciler.Wake();
     }
 
-    private Task FollowAsync(CancellationToken cancellationToken) => places.Changes.SubscribeAsync(() =>
+    private Task FollowAsync(CancellationToken cancellationToken) => assignments.Changes.SubscribeAsync(() =>
     {
-        if (!ReferenceEquals(places.State, _followed))
+        if (!ReferenceEquals(assignments.State, _followed))
             Wake();
-        _followed = places.State;
+        _followed = assignments.State;
     }, cancellationToken);
 }

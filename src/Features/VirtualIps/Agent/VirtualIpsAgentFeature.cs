@@ -24,7 +24,7 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
     }
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
-        .AddSingleton<IFloatingAddresses>(VirtualIpParts.OpenFloatingAddresses)
+        .AddSingleton<IVirtualIpDriver>(VirtualIpParts.OpenDriver)
         .AddInterfacePublisher((s, changed) => s.GetRequiredService<HostNetworkWatch>().Changed += changed);
 
     public override HostCleanup CleanupOf(RawOptions options) => new()

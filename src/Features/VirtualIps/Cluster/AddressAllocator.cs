@@ -73,7 +73,7 @@ internal static class AddressAllocator
     }
 
     /// <summary>The other object whose status has an address that Fabric has not assigned; null if there is none.</summary>
-    private static AddressHolder? PublisherOf(State state, Command.Give give, IpAddress address) =>
+    private static AddressOwner? PublisherOf(State state, Command.Give give, IpAddress address) =>
         address == give.Known || state.Held.ContainsKey(address) ? null : give.Published.GetValueOrDefault(address);
 
     /// <summary>

@@ -15,7 +15,7 @@ internal sealed record AddressIndex(
     ImmutableDictionary<(string Uid, bool IsV6), IpAddress> Holders,
     AddressLookup<string> Shared,
     ImmutableSortedSet<IpAddress> Resting,
-    AddressLookup<AddressHolder> Former,
+    AddressLookup<AddressOwner> Former,
     ImmutableSortedSet<(DateTimeOffset Since, IpAddress Address)> ByAge)
 {
     private static readonly AddressIndex s_empty = new([], [], new([]), [], new([]), []);
@@ -26,7 +26,7 @@ internal sealed record AddressIndex(
     public static State Follow(State before, State after, ImmutableArray<IpAddress> changed) =>
         after with { Index = changed.Aggregate(before.Index, (index, a) => index.Without(before, a).With(after, a)) };
 
-    public IEnumerable<IpAddress> FormerOf(AddressHolder holder) => Former[Named(holder)];
+    public IEnumerable<IpAddress> FormerOf(AddressOwner holder) => Former[Named(holder)];
 
     /// <param name="ranges">They do not overlap.</param>
     public (int Used, int Resting) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Resting: 0), (sum, range) =>
@@ -75,7 +75,7 @@ internal sealed record AddressIndex(
             Shared = use.Sharing is { } sharing ? index.Shared.Remove(sharing.Key, address) : index.Shared,
         });
 
-    private static AddressHolder Named(AddressHolder holder) => holder with { Uid = "" };
+    private static AddressOwner Named(AddressOwner holder) => holder with { Uid = "" };
 
     private static int CountIn(ImmutableSortedSet<IpAddress> addresses, AddressRange range)
     {

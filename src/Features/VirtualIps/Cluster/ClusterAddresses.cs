@@ -40,7 +40,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
         /// <param name="Wished">This address and no other; null: any.</param>
         /// <param name="Known">The address that its clients know, which it gets if that is free.</param>
         /// <param name="Sharing">Null: it shares its address with nobody.</param>
-        public sealed record Give(AddressHolder Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Wished = null, IpAddress? Known = null,
+        public sealed record Give(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Wished = null, IpAddress? Known = null,
             AddressSharing? Sharing = null) : Command
         {
             /// <summary>Whether it has <c>externalTrafficPolicy: Local</c>.</summary>
@@ -52,13 +52,13 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
             public ImmutableDictionary<string, bool> Incompatible { get; init; } = ImmutableDictionary<string, bool>.Empty;
 
             /// <summary>The addresses in the statuses of all objects. Another load balancer may have assigned them.</summary>
-            public ImmutableDictionary<IpAddress, AddressHolder> Published { get; init; } = ImmutableDictionary<IpAddress, AddressHolder>.Empty;
+            public ImmutableDictionary<IpAddress, AddressOwner> Published { get; init; } = ImmutableDictionary<IpAddress, AddressOwner>.Empty;
         }
 
-        public sealed record Return(AddressHolder Holder, IpAddress Address, string Reason) : Command;
+        public sealed record Return(AddressOwner Holder, IpAddress Address, string Reason) : Command;
 
         /// <summary>Ends the rest of addresses that have rested by the caller's own clock, unless they have been given or returned since.</summary>
-        public sealed record EndRest(ImmutableSortedDictionary<IpAddress, AddressRest> Rested) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Rested) : Command;
     }
 
     public abstract record Reply : IReply
@@ -75,17 +75,17 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
     }
 
     /// <summary>One holder's right to an address.</summary>
-    public sealed record Use(string Pool, AddressHolder Holder, DateTimeOffset Since, AddressSharing? Sharing);
+    public sealed record Use(string Pool, AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
 
     /// <param name="Holder">Who had the address last, and gets it back at once if it comes again.</param>
-    public sealed record AddressRest(string Pool, AddressHolder Holder, DateTimeOffset Since);
+    public sealed record AddressQuarantine(string Pool, AddressOwner Holder, DateTimeOffset Since);
 
     /// <param name="Pools">Those that give addresses, by name.</param>
     /// <param name="Held">Never without a use.</param>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
         ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,
-        ImmutableSortedDictionary<IpAddress, AddressRest> Resting)
+        ImmutableSortedDictionary<IpAddress, AddressQuarantine> Resting)
     {
         private AddressIndex? _index;
 
@@ -98,7 +98,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
             init => (field, _index) = (value, null);
         } = Held;
 
-        public ImmutableSortedDictionary<IpAddress, AddressRest> Resting
+        public ImmutableSortedDictionary<IpAddress, AddressQuarantine> Resting
         {
             get;
             init => (field, _index) = (value, null);
@@ -134,7 +134,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 
     public State Initial { get; } = new(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>>.Empty, ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>>.Empty,
-        ImmutableSortedDictionary<IpAddress, AddressRest>.Empty);
+        ImmutableSortedDictionary<IpAddress, AddressQuarantine>.Empty);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
@@ -148,7 +148,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
         Command.Return back => Done(state.Held.TryGetValue(back.Address, out var uses) && uses.FirstOrDefault(u => u.Holder.Uid == back.Holder.Uid) is { } use
             ? [new ClusterAddressEvent.AddressReturned(back.Address, use.Holder, back.Reason, at)]
             : []),
-        Command.EndRest end => Done(end.Rested.Where(r => state.Resting.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
+        Command.EndQuarantine end => Done(end.Rested.Where(r => state.Resting.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
             is { IsEmpty: false } rested ? [new ClusterAddressEvent.AddressesRested(rested)] : []),
         _ => throw new UnreachableException(command.ToString()),
     };
@@ -177,7 +177,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
         if (!left.IsEmpty)
             return state with { Held = state.Held.SetItem(e.Address, left) };
         var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
-        return state with { Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressRest(pool, e.Holder, e.At)) };
+        return state with { Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressQuarantine(pool, e.Holder, e.At)) };
     }
 
     internal static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>

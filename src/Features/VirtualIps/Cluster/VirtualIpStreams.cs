@@ -9,15 +9,15 @@ public static class VirtualIpStreams
     public static FollowedStream<ClusterAddresses.State> Addresses { get; } =
         new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Held.Count + s.Resting.Count);
 
-    public static FollowedStream<AddressPlaces.State> AddressPlaces { get; } =
-        new("address-places", new AddressPlaces(), VirtualIpStateJson.Default.FollowedAddressPlaces, s => s.Places.Count + s.Nodes.Count);
+    public static FollowedStream<AddressAssignments.State> AddressAssignments { get; } =
+        new("address-places", new AddressAssignments(), VirtualIpStateJson.Default.FollowedAssignments, s => s.Places.Count + s.Nodes.Count);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false)]
 [JsonSerializable(typeof(ClusterAddresses.State), TypeInfoPropertyName = "ClusterAddressesState")]
-[JsonSerializable(typeof(AddressPlaces.State), TypeInfoPropertyName = "AddressPlacesState")]
-[JsonSerializable(typeof(KnownPlaces))]
+[JsonSerializable(typeof(AddressAssignments.State), TypeInfoPropertyName = "AssignmentsState")]
+[JsonSerializable(typeof(KnownAssignments))]
 [JsonSerializable(typeof(FollowedState<ClusterAddresses.State>), TypeInfoPropertyName = "FollowedAddresses")]
-[JsonSerializable(typeof(FollowedState<AddressPlaces.State>), TypeInfoPropertyName = "FollowedAddressPlaces")]
+[JsonSerializable(typeof(FollowedState<AddressAssignments.State>), TypeInfoPropertyName = "FollowedAssignments")]
 internal sealed partial class VirtualIpStateJson : JsonSerializerContext;

@@ -6,7 +6,7 @@ namespace Fabric.VirtualIps;
 /// <summary>The addresses that belong to the cluster as text.</summary>
 internal static class AddressesView
 {
-    private const int MostNodesNamed = 5;
+    private const int MaxNodesNamed = 5;
 
     public static void Write(AddressesAnswer a, bool verbose, TextWriter output)
     {
@@ -49,8 +49,8 @@ internal static class AddressesView
     {
         foreach (var others in (a.Nodes ?? []).Where(n => n.Reason is not null).GroupBy(n => (n.State, n.Reason)))
         {
-            var names = string.Join(", ", others.Take(MostNodesNamed).Select(n => n.Node));
-            output.Write($"{names}{(others.Count() > MostNodesNamed ? $" and {others.Count() - MostNodesNamed} more" : "")} "
+            var names = string.Join(", ", others.Take(MaxNodesNamed).Select(n => n.Node));
+            output.Write($"{names}{(others.Count() > MaxNodesNamed ? $" and {others.Count() - MaxNodesNamed} more" : "")} "
                 + $"{(others.Key.State == "failed" ? "can't" : "may not")} announce: {others.Key.Reason}\n");
         }
     }

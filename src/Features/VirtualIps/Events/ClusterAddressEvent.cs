@@ -27,14 +27,14 @@ public abstract record ClusterAddressEvent : IEvent
 
     /// <summary>Also says anew by which ports a holder shares an address that it has.</summary>
     /// <param name="Sharing">Null: the holder has the address for itself.</param>
-    public sealed record AddressGiven(IpAddress Address, string Pool, AddressHolder Holder, DateTimeOffset At,
+    public sealed record AddressGiven(IpAddress Address, string Pool, AddressOwner Holder, DateTimeOffset At,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressSharing? Sharing = null) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
     }
 
     /// <summary>The address rests until the quarantine has passed. Before that it is given only to who asks for it, or if no other is left.</summary>
-    public sealed record AddressReturned(IpAddress Address, AddressHolder Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
+    public sealed record AddressReturned(IpAddress Address, AddressOwner Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} was released by {Holder}: {Reason}";
     }
@@ -50,7 +50,7 @@ public abstract record ClusterAddressEvent : IEvent
 /// <param name="Kind">Such as Service.</param>
 /// <param name="Namespace">Empty for a kind without namespaces.</param>
 /// <param name="Uid">Another object of the same name has another one.</param>
-public sealed record AddressHolder([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string Namespace,
+public sealed record AddressOwner([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Service)] string Name, [property: Redact(Sensitive.Uid)] string Uid)
 {
     public override string ToString() => Namespace.Length == 0 ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";

@@ -6,7 +6,8 @@ namespace Fabric.VirtualIps;
 
 internal sealed class VirtualIpEvents : FeatureEvents
 {
-    public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots => [VirtualIpStreams.Addresses.Stored, VirtualIpStreams.AddressPlaces.Stored];
+    public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
+        [VirtualIpStreams.Addresses.Stored, VirtualIpStreams.AddressAssignments.Stored];
 
     public override void AddClusterEvents(EventCatalog.Builder events) => events
         .Add("address-pool-set/1", VirtualIpEventJson.Default.AddressPoolSet, level: 2)
@@ -17,7 +18,7 @@ internal sealed class VirtualIpEvents : FeatureEvents
         .Add("address-nodes-changed/1", VirtualIpEventJson.Default.AddressNodesChanged, level: 2)
         .Add("address-node-failed/1", VirtualIpEventJson.Default.AddressNodeFailed, level: 2)
         .Add("address-node-returned/1", VirtualIpEventJson.Default.AddressNodeReturned, level: 2)
-        .Add("addresses-placed/1", VirtualIpEventJson.Default.AddressesPlaced, level: 2)
+        .Add("addresses-placed/1", VirtualIpEventJson.Default.AddressesAssigned, level: 2)
         .Add("addresses-left/1", VirtualIpEventJson.Default.AddressesLeft, level: 2);
 }
 
@@ -28,9 +29,9 @@ internal sealed class VirtualIpEvents : FeatureEvents
 [JsonSerializable(typeof(ClusterAddressEvent.AddressGiven))]
 [JsonSerializable(typeof(ClusterAddressEvent.AddressReturned))]
 [JsonSerializable(typeof(ClusterAddressEvent.AddressesRested))]
-[JsonSerializable(typeof(AddressPlaceEvent.AddressNodesChanged))]
-[JsonSerializable(typeof(AddressPlaceEvent.AddressNodeFailed))]
-[JsonSerializable(typeof(AddressPlaceEvent.AddressNodeReturned))]
-[JsonSerializable(typeof(AddressPlaceEvent.AddressesPlaced))]
-[JsonSerializable(typeof(AddressPlaceEvent.AddressesLeft))]
+[JsonSerializable(typeof(AssignmentEvent.AddressNodesChanged))]
+[JsonSerializable(typeof(AssignmentEvent.AddressNodeFailed))]
+[JsonSerializable(typeof(AssignmentEvent.AddressNodeReturned))]
+[JsonSerializable(typeof(AssignmentEvent.AddressesAssigned))]
+[JsonSerializable(typeof(AssignmentEvent.AddressesLeft))]
 internal sealed partial class VirtualIpEventJson : JsonSerializerContext;

@@ -26,13 +26,13 @@ public sealed record ClusterPoolEntry(string Pool, ImmutableArray<AddressRange> 
 /// <param name="Since">When it was given or came back.</param>
 /// <param name="Place">Null: nobody has it, or where it is has not been decided or heard yet.</param>
 public sealed record ClusterAddressEntry(
-    IpAddress Address, string Pool, string State, AddressHolder Holder, DateTimeOffset Since, AddressPlaceEntry? Place = null);
+    IpAddress Address, string Pool, string State, AddressOwner Holder, DateTimeOffset Since, AssignmentEntry? Place = null);
 
 /// <summary>Which node answers for an address.</summary>
 /// <param name="Node">Null: none does.</param>
 /// <param name="Reason">Why this one does, or why none does.</param>
 /// <param name="Among">The only nodes that may, as <c>externalTrafficPolicy: Local</c> asks for; null: all that answer for addresses.</param>
-public sealed record AddressPlaceEntry(
+public sealed record AssignmentEntry(
     NodeName? Node, string Reason, DateTimeOffset Since, ImmutableArray<NodeName>? Among);
 
 /// <param name="State">ready: it can answer for addresses; failed: it can't now; barred: it may not.</param>

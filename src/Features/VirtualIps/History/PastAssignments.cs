@@ -7,16 +7,16 @@ namespace Fabric.VirtualIps;
 
 /// <summary>Which node announced which virtual IP, as a node knew it. Only a state that is read for a trace has it.</summary>
 /// <param name="State">Null if it is not known.</param>
-public sealed record PastAssignments(AddressPlaces.State? State) : IStateSlice
+public sealed record PastAssignments(AddressAssignments.State? State) : IStateSlice
 {
     public static PastAssignments Unknown { get; } = new(State: null);
 
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) =>
-        State is not null && ChangeIn(e) is { } change ? new PastAssignments(VirtualIpStreams.AddressPlaces.Entity.Evolve(State, change)) : this;
+        State is not null && ChangeIn(e) is { } change ? new PastAssignments(VirtualIpStreams.AddressAssignments.Entity.Evolve(State, change)) : this;
 
     /// <summary>The change of places of which the event is a copy; null if it is none.</summary>
-    private static AddressPlaceEvent? ChangeIn(IEvent e) => e is ClusterEventObserved copy && copy.Source.Kind == AddressPlaces.PersistenceKind
-        && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known) ? known as AddressPlaceEvent : null;
+    private static AssignmentEvent? ChangeIn(IEvent e) => e is ClusterEventObserved copy && copy.Source.Kind == AddressAssignments.PersistenceKind
+        && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known) ? known as AssignmentEvent : null;
 }

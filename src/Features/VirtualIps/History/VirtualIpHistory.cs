@@ -9,26 +9,26 @@ namespace Fabric.VirtualIps;
 internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoader
 {
     public async Task<IStateSlice> LoadAsync(NodeHistory history, Moment moment, CancellationToken cancellationToken) =>
-        new PastAssignments((await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressPlaces, moment.Ordering, cancellationToken))?.State);
+        new PastAssignments((await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressAssignments, moment.Ordering, cancellationToken))?.State);
 
     public async Task<IEnumerable<AddressFinding>> ExplainAsync(NodeHistory history, IpAddress address, PastState past, CancellationToken cancellationToken) =>
-        await new FloatingCauses(history).ExplainAsync(address, past.Moment, cancellationToken);
+        await new VirtualIpCauses(history).ExplainAsync(address, past.Moment, cancellationToken);
 
     /// <summary>The packet ends at the announcing node, unless a later feature translates it there.</summary>
     public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuestion question) =>
-        FloatingTarget.Find(nodes, question) is not { } target ? destination
+        VirtualIpTarget.Find(nodes, question) is not { } target ? destination
             : destination with { Findings = destination.Findings.Add(target), Entry = target.Node, Fault = target.WhyNoFurther(question) };
 
-    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Address = exchange.Floating?.ToString() };
+    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Address = exchange.VirtualIp?.ToString() };
 
     /// <summary>Why no node announces the address. Every node's journal has the cluster's events, so any one may tell.</summary>
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
     {
-        if (exchange is not { Packet: null, Floating: { Place.Node: null } target })
+        if (exchange is not { Packet: null, VirtualIp: { Place.Node: null } target })
             return null;
         foreach (var history in histories.Values)
         {
-            var found = await new FloatingCauses(history).ExplainAsync(target.Address, await history.MomentAsync(null, cancellationToken), cancellationToken);
+            var found = await new VirtualIpCauses(history).ExplainAsync(target.Address, await history.MomentAsync(null, cancellationToken), cancellationToken);
             if (!found.IsEmpty)
                 return found[0].Chain;
         }
@@ -36,7 +36,7 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
     }
 
     public string? RemedyFor(Exchange exchange) =>
-        exchange.Floating is null ? null : "fabric addresses shows which nodes may announce it, and why others can't";
+        exchange.VirtualIp is null ? null : "fabric addresses shows which nodes may announce it, and why others can't";
 
     public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuestion question) => e is ClusterEventObserved
         && question.Target.Address is { } target && before.Places?.Places.GetValueOrDefault(target) != after.Places?.Places.GetValueOrDefault(target);
@@ -47,12 +47,12 @@ public static class VirtualIpProperties
     extension(Exchange exchange)
     {
         /// <summary>The node that announces the target; null unless a client outside the cluster asks a virtual IP.</summary>
-        public FloatingTarget? Floating => exchange.Destination.Find<FloatingTarget>();
+        public VirtualIpTarget? VirtualIp => exchange.Destination.Find<VirtualIpTarget>();
     }
 
     extension(PastNode node)
     {
         /// <inheritdoc cref="PastAssignments.State"/>
-        public AddressPlaces.State? Places => node.State.Slice<PastAssignments>().State;
+        public AddressAssignments.State? Places => node.State.Slice<PastAssignments>().State;
     }
 }

@@ -15,15 +15,15 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="Network">The CNI network's name, by which GC goes.</param>
 /// <param name="LinuxBridge">The bridge that the pod is on.</param>
 /// <param name="Controller">As Open vSwitch takes it (<c>tcp:…</c>); null: none.</param>
-public sealed record LinenNeed(NetworkName Network, InterfaceName LinuxBridge, ImmutableArray<IpAddress> Vteps, string? Controller)
+public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBridge, ImmutableArray<IpAddress> Vteps, string? Controller)
 {
     public override string ToString() => $"{Network} {LinuxBridge} {Controller ?? "-"} {string.Join(',', Vteps)}";
 
     /// <summary>Null if somebody has changed it.</summary>
-    public static LinenNeed? Parse(string text) =>
+    public static LinenRequirement? Parse(string text) =>
         text.Split(' ') is [var network, var bridge, var controller, var vteps]
         && NetworkName.TryParse(network, null, out var name) && InterfaceName.TryParse(bridge, null, out var link)
-            ? new LinenNeed(name, link, [.. vteps.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(v => IpAddress.Parse(v, null))],
+            ? new LinenRequirement(name, link, [.. vteps.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(v => IpAddress.Parse(v, null))],
                 controller == "-" ? null : controller)
             : null;
 }
@@ -39,7 +39,7 @@ public sealed record LinenNeed(NetworkName Network, InterfaceName LinuxBridge, I
 /// <param name="database">Null while Open vSwitch does not answer.</param>
 public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string datapathType)
 {
-    /// <summary>CONTAINER/IFNAME follows; the value is a <see cref="LinenNeed"/>.</summary>
+    /// <summary>CONTAINER/IFNAME follows; the value is a <see cref="LinenRequirement"/>.</summary>
     private const string NeedKey = "fabric.cni.dev/linen/";
 
     /// <summary>On bridges and ports that were made here.</summary>
@@ -54,13 +54,13 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
 
     /// <summary>Who needs the bridges now, as Open vSwitch's database has it.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
-    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenNeed Need)> Needs() => NeedsOf(Database().View.Bridges.Values);
+    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> Needs() => NeedsOf(Database().View.Bridges.Values);
 
     /// <summary>Notes what the pod needs, and makes what is missing. Open vSwitch has carried it out when this completes.</summary>
     /// <param name="members">The other nodes of the cluster.</param>
     /// <exception cref="SwitchException">Open vSwitch has declined or does not answer.</exception>
     /// <exception cref="NetlinkException">The kernel has declined to join the bridges.</exception>
-    public Task JoinAsync(string bridge, AttachmentId attachment, LinenNeed need, ImmutableArray<IpAddress> members,
+    public Task JoinAsync(string bridge, AttachmentId attachment, LinenRequirement need, ImmutableArray<IpAddress> members,
         CancellationToken cancellationToken) => InTurnAsync($"join bridge {bridge}", async db =>
         {
             if (!IsJoined(bridge) && UplinkPorts.AddressOf(new InterfaceName(bridge)) is { } own)
@@ -135,11 +135,11 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         }
     }
 
-    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenNeed Need)> NeedsOf(IEnumerable<BridgeRow> bridges) =>
+    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> NeedsOf(IEnumerable<BridgeRow> bridges) =>
         from row in bridges
         from pair in row.ExternalIds
         where pair.Key.StartsWith(NeedKey, StringComparison.Ordinal)
-        let need = LinenNeed.Parse(pair.Value)
+        let need = LinenRequirement.Parse(pair.Value)
         where need is not null && AttachmentId.TryParse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture, out _)
         select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture), need);
 

@@ -107,7 +107,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
                 if (request.Command == CniCommand.Check && bridges.Needs().All(n => n.Attachment != request.Attachment))
                     return Failed(request, CniErrors.UnknownContainer(request.Attachment!.Value, request.Configuration.Network, request.Correlation));
                 await bridges.JoinAsync(wanted.OvsBridge.Value, request.Attachment!.Value,
-                    new LinenNeed(request.Configuration.Network, wanted.LinuxBridge, wanted.Vteps, wanted.Controller), Members(), cancellationToken);
+                    new LinenRequirement(request.Configuration.Network, wanted.LinuxBridge, wanted.Vteps, wanted.Controller), Members(), cancellationToken);
                 return request.Command == CniCommand.Check ? CniReply.Done
                     : CniReply.Added(request.Configuration.PrevResult!, request.Configuration.CniVersion);
             case CniCommand.Del:

@@ -25,13 +25,13 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     /// <summary>How soon a route that somebody has taken away is there again.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ChainFollower _chains = new(api, time);
     private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
         api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true };
 
-    private readonly Ovn4nfvNotes _notes = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
+    private readonly Ovn4nfvWarnings _notes = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
     private readonly AsyncSignal _wake = new();
     private readonly Dictionary<AttachmentId, string> _troubles = [];
     private string? _fault;
@@ -116,7 +116,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
             if (!(joined.Transits ?? []).SequenceEqual(there.Select(t => t.Transit)))
             {
                 await host.AskAsync(NodeNetworks.Id(node), new NodeNetworks.Command.SetTransits(joined.Network, [.. there.Select(t => t.Transit)]),
-                    new AskContext(CorrelationId.None, AskWithin, null, there.FirstOrDefault().Object));
+                    new AskContext(CorrelationId.None, AskTimeout, null, there.FirstOrDefault().Object));
             }
         }
         foreach (var (attachment, port) in fold.State.Ports.Where(p => p.Value.Stage == PortStage.Ready).ToArray())
@@ -125,7 +125,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
             if ((port.Request!.Chains ?? ChainUse.None) != use)
             {
                 await host.AskAsync(Port.Id(attachment), new Port.Command.UseInChains(port.Attempt, use),
-                    new AskContext(CorrelationId.None, AskWithin, null, cause));
+                    new AskContext(CorrelationId.None, AskTimeout, null, cause));
             }
         }
 

@@ -14,7 +14,7 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
     /// <summary>The annotation that says which network is the object's. The status of these kinds has no room for it.</summary>
     public const string VniKey = "fabric.cni.dev/vni";
 
-    private readonly Ovn4nfvNotes _notes = new(api, kind, node, time);
+    private readonly Ovn4nfvWarnings _notes = new(api, kind, node, time);
     private string? _trouble;
 
     /// <returns>False if it must be tried again without a change of the object.</returns>

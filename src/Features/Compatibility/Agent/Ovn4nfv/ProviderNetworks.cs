@@ -22,7 +22,7 @@ public sealed class ProviderNetworks : IAgentPart
     /// <summary>How soon a port that somebody has taken away is there again.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly Ovn4nfvKind s_kind = Ovn4nfvKind.All.Single(k => k.Resource.Kind == "ProviderNetwork");
 
@@ -35,7 +35,7 @@ public sealed class ProviderNetworks : IAgentPart
     private readonly TimeProvider _time;
     private readonly AgentLog _log;
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _objects;
-    private readonly Ovn4nfvNotes _notes;
+    private readonly Ovn4nfvWarnings _notes;
     private readonly AsyncSignal _wake = new();
     private readonly Dictionary<InterfaceName, long> _unusedSince = [];
 
@@ -50,7 +50,7 @@ public sealed class ProviderNetworks : IAgentPart
         (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
         // Whoever holds the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the kind.
         _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true };
-        _notes = new Ovn4nfvNotes(api, s_kind, node, time);
+        _notes = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
 
     /// <summary>The network's uplink on this node; null if it has none.</summary>
@@ -206,7 +206,7 @@ public sealed class ProviderNetworks : IAgentPart
             if (joined.Uplink == uplink || _fold.State.DoubtfulNetworks.Contains(joined.Network))
                 continue;
             await _host.AskAsync(
-                NodeNetworks.Id(_node), new NodeNetworks.Command.SetUplink(joined.Network, uplink), new AskContext(CorrelationId.None, AskWithin));
+                NodeNetworks.Id(_node), new NodeNetworks.Command.SetUplink(joined.Network, uplink), new AskContext(CorrelationId.None, AskTimeout));
         }
     }
 

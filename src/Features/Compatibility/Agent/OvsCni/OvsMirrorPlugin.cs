@@ -19,7 +19,7 @@ namespace Fabric.Compatibility.Agent;
 internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null)
     : IChainedPlugin
 {
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
 
     public bool Serves(CniConfiguration configuration) => configuration.Mirrors is not null;
 
@@ -148,7 +148,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
     private async Task<CniError?> RecordAsync(CniRequest request, PortState own, ImmutableArray<MirrorUse> uses)
     {
         var isConsumer = request.Configuration.Mirrors!.IsConsumer;
-        var answer = await host.AskPortAsync(request, new SetMirrors(own.Attempt, [.. OwnUses(own, !isConsumer), .. uses]), AskWithin);
+        var answer = await host.AskPortAsync(request, new SetMirrors(own.Attempt, [.. OwnUses(own, !isConsumer), .. uses]), AskTimeout);
         return answer is AskResult.Replied ? null : CniErrors.TryAgainLater($"the mirrors can't be journalled: {answer}", request.Correlation);
     }
 

@@ -23,9 +23,9 @@ internal sealed class OvsPlugin(
     /// <summary>What the kernel gives a veth pair of which nobody says anything.</summary>
     private const int DefaultMtuBytes = 1500;
 
-    private static readonly TimeSpan CheckWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly OvsPlaces _places = new(fold, bridges, kernel, settings);
+    private readonly OvsPortLocator _places = new(fold, bridges, kernel, settings);
 
     public bool Serves(CniConfiguration configuration) => configuration.Ovs is not null;
 
@@ -337,7 +337,7 @@ internal sealed class OvsPlugin(
             return fault;
         if (await links.RepairAsync([port], cancellationToken) is { } failure)
             return $"{port.Request!.HostInterface} can't be checked: {failure}";
-        using var deadline = new CancellationTokenSource(CheckWithin, time);
+        using var deadline = new CancellationTokenSource(CheckTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {

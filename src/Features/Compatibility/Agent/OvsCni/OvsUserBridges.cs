@@ -17,10 +17,10 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="host">Where the ports' devices are; null: in this process's own network namespace.</param>
 public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time, NetworkNamespace? host = null) : IUserBridges, IAsyncDisposable
 {
-    private static readonly TimeSpan ConnectWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a mirror of ovs-cni may be empty before it counts as left behind. ovs-cni fills one within milliseconds.</summary>
-    private static readonly TimeSpan FillWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, Task<WatchedBridges>> _databases = new(StringComparer.Ordinal);
     private readonly PortMirrors _mirrors = new(node);
@@ -30,7 +30,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     public ImmutableArray<string> Databases => [.. _databases.Keys];
 
     public Task<ImmutableSortedDictionary<string, UserBridge>> ReadAsync(string database, CancellationToken cancellationToken) =>
-        DoAsync(database, "read the bridges", (db, _) => Task.FromResult(SeenBridges.Of(db.View)), cancellationToken);
+        DoAsync(database, "read the bridges", (db, _) => Task.FromResult(BridgeSnapshot.Of(db.View)), cancellationToken);
 
     public Task<ImmutableArray<UserPortRepair>> KeepAsync(
         string database, Func<ImmutableArray<WantedUserPort>> ports, CancellationToken cancellationToken) =>
@@ -97,7 +97,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
                 : []), cancellationToken);
         if (abandoned.IsEmpty)
             return;
-        await Task.Delay(FillWithin, time, cancellationToken);
+        await Task.Delay(FillTimeout, time, cancellationToken);
         await DoInTurnAsync(database, "remove empty mirrors", async (db, _) =>
         {
             await RemoveEmptyAsync(db, m => abandoned.Contains(m.Uuid), cancellationToken);
@@ -129,7 +129,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             var port = view.Ports.Values.FirstOrDefault(p => IsForeign(p) && p.ExternalIds.GetValueOrDefault(OvsCniIds.Interface) == ifName.Value
                 && (sandbox.Length > 0
                     ? p.ExternalIds.GetValueOrDefault(OvsCniIds.Sandbox) == sandbox
-                    : p.Name == representor?.Value || SeenBridges.FaultOf(view, p.Name) is not null));
+                    : p.Name == representor?.Value || BridgeSnapshot.FaultOf(view, p.Name) is not null));
             if (port is not null)
                 await RemoveAsync(db, view, port, cancellationToken);
             return port?.Name;
@@ -272,7 +272,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
 
     private async Task<WatchedBridges> ConnectAsync(string database)
     {
-        using var deadline = new CancellationTokenSource(ConnectWithin, time);
+        using var deadline = new CancellationTokenSource(ConnectTimeout, time);
         try
         {
             var db = await OpenVSwitchDatabase.ConnectAsync(database.Length > 0 ? database : own, time, null, deadline.Token);
@@ -281,7 +281,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         catch (OperationCanceledException e)
         {
             throw new SwitchException("connect to Open vSwitch's database",
-                $"{(database.Length > 0 ? database : own)} does not answer within {ConnectWithin.TotalSeconds:0} s", isTransient: true, e);
+                $"{(database.Length > 0 ? database : own)} does not answer within {ConnectTimeout.TotalSeconds:0} s", isTransient: true, e);
         }
     }
 }

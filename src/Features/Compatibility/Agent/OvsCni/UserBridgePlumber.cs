@@ -66,8 +66,8 @@ public sealed class UserBridgePlumber(
 
     private async Task<UserPort> WhenUpAsync(WantedUserPort wanted, CancellationToken cancellationToken)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromMilliseconds(wanted.Port.UpWithinMs), time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(wanted.Port.UpWithinMs), time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             return await bridges.WhenUpAsync(wanted.Port.Database, wanted.Name, NeedsLink(wanted.Port), either.Token);

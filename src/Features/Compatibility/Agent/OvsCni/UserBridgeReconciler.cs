@@ -55,7 +55,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         var lost = _fold.State.Ports
             .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.Elsewhere.Network).Select(p => p.Key).ToArray();
         foreach (var attachment in lost)
-            _host.Tell(Port.Id(attachment), new RepeatPlace(_fold.State.Ports[attachment].Attempt), CorrelationId.None);
+            _host.Tell(Port.Id(attachment), new RestoreBridge(_fold.State.Ports[attachment].Attempt), CorrelationId.None);
         var isKept = lost.Length == 0;
         while (true)
         {

@@ -20,7 +20,7 @@ public sealed record SetMirrors(int Attempt, ImmutableArray<MirrorUse> Uses) : P
 }
 
 /// <summary>The node's state has lost on which bridge the port is.</summary>
-public sealed record RepeatPlace(int Attempt) : Port.Command.Amend(Attempt)
+public sealed record RestoreBridge(int Attempt) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
         ready.Request!.UserBridge is { } place ? new PortEvent.PlaceChanged(place) { Ready = ready.Ready } : null;

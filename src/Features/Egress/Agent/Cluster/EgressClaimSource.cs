@@ -15,7 +15,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Ac
         new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, report) { MayBeAbsent = true };
 
     private readonly ClusterEntity<Egresses.State> _egresses = term.Entities.Of(Egresses.Stream);
-    private readonly QuarantineTimer<EgressNumber, Egresses.NumberRest> _resting = new(term.Time);
+    private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _resting = new(term.Time);
 
     public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
         (answer, all) => EgressStatus.Of(e, answer, all, term.Time.GetUtcNow()),
@@ -39,7 +39,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Ac
                 return retry;
         }
         var (rested, next) = _resting.Look(_egresses.State.Resting, term.Settings.Quarantine);
-        if (!rested.IsEmpty && term.Unless(await _egresses.AskAsync(new Egresses.Command.EndRest(rested), cancellationToken)) is { } restless)
+        if (!rested.IsEmpty && term.Unless(await _egresses.AskAsync(new Egresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
             return restless;
         var networks = term.Entities.Of(VirtualNetworks.Stream).State.Networks.Values;
         ImmutableArray<Vni> taken = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];

@@ -33,7 +33,7 @@ public sealed class Egresses : IEntity<Egresses.State>
         public sealed record Remove(string Uid, string Reason) : Command;
 
         /// <summary>Ends the rest of numbers that have rested by the caller's own clock, unless they have been given since.</summary>
-        public sealed record EndRest(ImmutableSortedDictionary<EgressNumber, NumberRest> Rested) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Rested) : Command;
     }
 
     public abstract record Reply : IReply
@@ -47,11 +47,11 @@ public sealed class Egresses : IEntity<Egresses.State>
     }
 
     /// <param name="Name">The object that had the number last.</param>
-    public sealed record NumberRest(string Name, DateTimeOffset Since);
+    public sealed record NumberQuarantine(string Name, DateTimeOffset Since);
 
     /// <param name="Objects">No two have the same uid.</param>
     public sealed record State(
-        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects, ImmutableSortedDictionary<EgressNumber, NumberRest> Resting)
+        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects, ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Resting)
     {
         public EgressEvent.EgressSet? Find(string uid) => Objects.Values.FirstOrDefault(o => o.Uid == uid);
     }
@@ -65,7 +65,7 @@ public sealed class Egresses : IEntity<Egresses.State>
     public JsonTypeInfo<State> StateJson => EgressStateJson.Default.EgressesState;
 
     public State Initial { get; } = new(
-        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet>.Empty, ImmutableSortedDictionary<EgressNumber, NumberRest>.Empty);
+        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet>.Empty, ImmutableSortedDictionary<EgressNumber, NumberQuarantine>.Empty);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
@@ -73,7 +73,7 @@ public sealed class Egresses : IEntity<Egresses.State>
         Command.Remove remove => Done(state.Find(remove.Uid) is { } known
             ? [new EgressEvent.EgressRemoved(known.Number, known.Name, remove.Reason, at)]
             : []),
-        Command.EndRest end => Done(
+        Command.EndQuarantine end => Done(
             end.Rested.Where(r => state.Resting.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
                 is { IsEmpty: false } rested ? [new EgressEvent.EgressNumbersRested(rested)] : []),
         _ => throw new UnreachableException(command.ToString()),
@@ -82,7 +82,7 @@ public sealed class Egresses : IEntity<Egresses.State>
     public State Evolve(State state, IEvent e) => e switch
     {
         EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Resting.Remove(x.Number)),
-        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Resting.SetItem(x.Number, new NumberRest(x.Name, x.At))),
+        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Resting.SetItem(x.Number, new NumberQuarantine(x.Name, x.At))),
         EgressEvent.EgressNumbersRested x => state with { Resting = state.Resting.RemoveRange(x.Numbers) },
         _ => throw new UnreachableException(e.ToString()),
     };

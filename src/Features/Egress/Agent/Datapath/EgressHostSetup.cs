@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Egress.Agent;
 
 /// <summary>Has the host translate pods' packets to the egress IPs that this node owns, and route them through the interfaces that hold these.</summary>
-public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressWay> Ways, NodeName? Node) : IHostSetup
+public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, NodeName? Node) : IHostSetup
 {
     public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
 

@@ -26,7 +26,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     private NetworkParameters? _network;
 
     public static CauseRule Causes { get; } =
-        new(EgressChanged.StreamKind, [EgressWay.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Ways.Select(w => w.Owner) : []);
+        new(EgressChanged.StreamKind, [EgressPath.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Ways.Select(w => w.Owner) : []);
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
@@ -78,11 +78,11 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
             [.. EgressFlows.For(network, inside, CauseOf(EgressChanged.Stream(own))), .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
         foreach (var way in state.Egress.Ways.Values)
             Put(plan, way.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => Exit(way, v6))]);
-        var gone = _owners.Where(o => o.Kind == EgressWay.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
+        var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
         plan.RemoveRange(gone);
         _owners.ExceptWith(gone);
 
-        Flow Exit(EgressWay way, bool v6) => way.ExitOf(v6)?.Node is { } holder && holder == own
+        Flow Exit(EgressPath way, bool v6) => way.ExitOf(v6)?.Node is { } holder && holder == own
             ? EgressFlows.Here(network, way.Number, v6, CauseOf(way.Owner))
             : EgressFlows.Elsewhere(network, way.Number, v6, way.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(way.Owner));
     }

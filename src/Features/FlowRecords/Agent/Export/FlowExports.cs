@@ -6,7 +6,7 @@ using Fabric.Agent.Endpoints;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Runs a queue for each destination of <c>--flow-export</c>, so that a slow one holds up no other.</summary>
-internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPart, ITrafficListener, IFactSource, IMetricSource
+internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPart, ITrafficListener, IStatusSource, IMetricSource
 {
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(term => [.. queues.Select(queue => Task.Run(() => queue.RunAsync(term), term))], cancellationToken);
@@ -17,10 +17,10 @@ internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPa
             queue.Add(records);
     }
 
-    public NodeFacts AddTo(NodeFacts facts) =>
-        facts.WithConditions(queues.Select(queue => queue.Fault is { } fault ? $"flow records can't be exported to {queue.Name}: {fault}" : null));
+    public AgentStatus AddTo(AgentStatus status) =>
+        status.WithConditions(queues.Select(queue => queue.Fault is { } fault ? $"flow records can't be exported to {queue.Name}: {fault}" : null));
 
-    public Task CollectAsync(NodeMetrics metrics, NodeFacts facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         var records = metrics.Counter("fabric_flow_export_records_total",
             "Flow records that were sent, dropped from a full queue, or refused by the destination.", "destination", "result");

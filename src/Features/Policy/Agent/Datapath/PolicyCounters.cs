@@ -7,7 +7,7 @@ namespace Fabric.Policy.Agent;
 /// <summary>The flows of policies whose counters tell something: those that decide for a rule, and those that drop what no rule allows.</summary>
 /// <remarks>
 /// A rule with conditions beside its pods has one flow that decides. One that holds for all packets of its pods has a flow for each of their addresses. Of
-/// several rules that allow the same packet, the one counts it that <see cref="PolicyJudge"/> names.
+/// several rules that allow the same packet, the one counts it that <see cref="PolicyEvaluator"/> names.
 /// </remarks>
 public sealed class PolicyCounters
 {
@@ -18,7 +18,7 @@ public sealed class PolicyCounters
     private PolicyCounters(NodeState state)
     {
         var orders = RuleOrders.Of(state.Policies.Rules.Values);
-        var places = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePlace.Of(r, orders)));
+        var places = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePosition.Of(r, orders)));
         var parts = places.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
         if (state.Bridge.Configured is { } bridge)
             parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfRuling(r, bridge.Vni, []).First()));

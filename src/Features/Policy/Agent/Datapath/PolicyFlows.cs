@@ -28,7 +28,7 @@ internal static class PolicyFlows
     private static readonly ActionList Copy = [new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0)];
 
     /// <summary>The rule's own flow for those who meet its conditions, and its ports.</summary>
-    internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePlace place)
+    internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePosition place)
     {
         if (place.Clauses == 1)
             yield break;
@@ -44,27 +44,27 @@ internal static class PolicyFlows
     /// <param name="last">The number of the last round.</param>
     internal static IEnumerable<PolicyPart> OfRounds(PolicyDirection direction, int last)
     {
-        var (table, round) = (RulePlace.TableOf(direction, PolicyTier.NetworkPolicy), RoundOf(direction));
+        var (table, round) = (RulePosition.TableOf(direction, PolicyTier.NetworkPolicy), RoundOf(direction));
         return Enumerable.Range(0, last).Select(number => new PolicyPart(PolicyOwner.Rounds,
             Key(table, FlowPriority.Policy.NextRound, Match.Any.Reg(round, (uint)number)), 0,
             [FlowAction.Load(round, (uint)number + 1), FlowAction.Resubmit((byte)table)]));
     }
 
     /// <summary>The round of a NetworkPolicy's rule with conditions.</summary>
-    internal static PolicyPart OfRound(PolicyRule rule, RulePlace place, int round) => Clause(
+    internal static PolicyPart OfRound(PolicyRule rule, RulePosition place, int round) => Clause(
         PolicyOwner.Rounds, rule, place, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), place.Clauses);
 
     private static Subfield RoundOf(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? RegisterLayout.EgressRound : RegisterLayout.IngressRound;
 
     /// <summary>A member of one of the sets that the rule names.</summary>
-    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePlace place, PolicyPeer peer) =>
+    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition place, PolicyPeer peer) =>
         PolicyMatches.Peer(rule.Direction, peer.Block).ToPorts(peer.Port).Select(match => Clause(PolicyOwner.Of(peer.Block), rule, place, match, 2));
 
     /// <summary>An address of a pod that policies select.</summary>
     /// <param name="placeOf">The pod's rules that the node knows.</param>
     internal static IEnumerable<PolicyPart> OfPod(
-        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePlace Place)?> placeOf)
+        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> placeOf)
     {
         var (from, to) = (PolicyMatches.Subject(PolicyDirection.Egress, network, address), PolicyMatches.Subject(PolicyDirection.Ingress, network, address));
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
@@ -110,7 +110,7 @@ internal static class PolicyFlows
             yield return Of(PolicyDirection.Ingress);
 
         (PolicyDirection, FlowKey) Of(PolicyDirection direction) =>
-            (direction, Key(RulePlace.TableOf(direction, tier), priority, PolicyMatches.Subject(direction, network, address)));
+            (direction, Key(RulePosition.TableOf(direction, tier), priority, PolicyMatches.Subject(direction, network, address)));
     }
 
     /// <summary>What holds for all pods of the default network while policies select any: the node reaches them.</summary>
@@ -129,24 +129,24 @@ internal static class PolicyFlows
 
     /// <summary>What policies say of some pods' connections to some Services whose endpoints' packets do not come back.</summary>
     /// <param name="addresses">Those of the pods.</param>
-    internal static IEnumerable<PolicyPart> OfRuling(ServiceRuling ruling, Vni network, IEnumerable<IpAddress> addresses)
+    internal static IEnumerable<PolicyPart> OfRuling(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
     {
-        var id = FirstServiceRuling + (uint)ruling.Number;
+        var id = FirstServiceRuling + (uint)verdict.Number;
         var priority = (ushort)Math.Min(
-            FlowPriority.Policy.OutsideService + ruling.Number / RulePlace.RulesOfOnePriority, FlowPriority.Policy.Closed - 1);
-        yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), ruling.Rule, ruling.Outcome switch
+            FlowPriority.Policy.OutsideService + verdict.Number / RulePosition.RulesOfOnePriority, FlowPriority.Policy.Closed - 1);
+        yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
         {
-            PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, ruling.Rule), Goto(PipelineTable.Forward)],
+            PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
             // The pod's own flow there drops it, and counts it.
             PolicyOutcome.NoRule => [Goto(PipelineTable.EgressDefault)],
-            _ => DropAnd(ruling.LogsDrops),
+            _ => DropAnd(verdict.LogsDrops),
         });
-        foreach (var service in ruling.Services)
+        foreach (var service in verdict.Services)
         {
             foreach (var match in PolicyMatches.Peer(PolicyDirection.Egress, service.Block).ToPorts(service.Port))
                 yield return Clause(PolicyOwner.Of(service.Block), match, 2);
         }
-        foreach (var address in addresses.Where(a => ruling.Services.Any(s => s.Block.IsV6 == a.IsV6)))
+        foreach (var address in addresses.Where(a => verdict.Services.Any(s => s.Block.IsV6 == a.IsV6)))
             yield return Clause(PolicyOwner.Of(new Cidr(address, address.Width)), PolicyMatches.Subject(PolicyDirection.Egress, network, address), 1);
 
         PolicyPart Clause(PersistenceId owner, Match match, int clause) =>
@@ -187,7 +187,7 @@ internal static class PolicyFlows
     private static (PipelineTable Table, uint Id) NodeConjunction(bool isClosed) =>
         isClosed ? (PipelineTable.EgressAdmin, ClosedToNode) : (PipelineTable.EgressPolicy, IsolatedToNode);
 
-    private static PolicyPart Clause(PersistenceId owner, PolicyRule rule, RulePlace place, Match match, int clause) =>
+    private static PolicyPart Clause(PersistenceId owner, PolicyRule rule, RulePosition place, Match match, int clause) =>
         new(owner, Key(place.Table, place.Priority, match), rule.Id, [FlowAction.Conjunction(rule.Id, clause, place.Clauses)]);
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);

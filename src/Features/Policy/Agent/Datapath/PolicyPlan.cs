@@ -102,7 +102,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         foreach (var id in changed.Where(now.Rules.ContainsKey))
         {
             var rule = now.Rules[id];
-            _rules[id] = new PlannedRule(rule, RulePlace.Of(rule, _orders));
+            _rules[id] = new PlannedRule(rule, RulePosition.Of(rule, _orders));
             _flows.Add(PartsOf(_rules[id], now.Sets));
         }
         if (changed.Count > 0 || !ReferenceEquals(before, _inRound))
@@ -135,7 +135,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         var changed = _rules.Keys.Where(id => !now.ContainsKey(id)).ToHashSet();
         foreach (var (id, rule) in now)
         {
-            if (!_rules.TryGetValue(id, out var known) || known.Rule != rule || known.Place != RulePlace.Of(rule, _orders))
+            if (!_rules.TryGetValue(id, out var known) || known.Rule != rule || known.Place != RulePosition.Of(rule, _orders))
                 changed.Add(id);
         }
         return changed;
@@ -193,7 +193,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         _flows.Remove(gone!.Parts);
     }
 
-    private (PolicyRule Rule, RulePlace Place)? PlaceOf(uint rule) => _rules.TryGetValue(rule, out var known) ? (known.Rule, known.Place) : null;
+    private (PolicyRule Rule, RulePosition Place)? PlaceOf(uint rule) => _rules.TryGetValue(rule, out var known) ? (known.Rule, known.Place) : null;
 
     private Vni? NetworkOf(PortState port, NodeState state) =>
         port.Request?.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network)?.Vni : bridge.Vni;
@@ -233,7 +233,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         _ofServices = parts;
     }
 
-    private sealed record PlannedRule(PolicyRule Rule, RulePlace Place);
+    private sealed record PlannedRule(PolicyRule Rule, RulePosition Place);
 
     private sealed record PlannedPod(
         PortEvent.AttachmentRequested Request, Vni Network, PodPolicies Policies, PodServers? Servers, ImmutableArray<PolicyPart> Parts);

@@ -12,16 +12,16 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Near)> _near = new(StringComparer.Ordinal);
     private ImmutableArray<IpAddress> _endpoints = [];
     private PolicyState _judged = PolicyState.Empty;
-    private ImmutableArray<ServiceRuling> _rulings = [];
+    private ImmutableArray<ServiceVerdict> _rulings = [];
 
     /// <summary>What policies say of connections to Services with endpoints outside of the pods' addresses.</summary>
-    public ImmutableArray<ServiceRuling> RulingsFor(PolicyState policies)
+    public ImmutableArray<ServiceVerdict> RulingsFor(PolicyState policies)
     {
         var near = Near(policies);
         if (!ReferenceEquals(policies.Rules, _judged.Rules) || !ReferenceEquals(policies.Pods, _judged.Pods) || !ReferenceEquals(near, _judged.Sets))
         {
             _judged = policies with { Sets = near };
-            _rulings = ServiceRuling.Of(_judged, _node);
+            _rulings = ServiceVerdict.Of(_judged, _node);
         }
         return _rulings;
     }
@@ -34,7 +34,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
             .ToLookup(p => p.Pod, p => p.Address);
         return
         [
-            .. ServiceJudge.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
+            .. ServiceEvaluator.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
             .. rulings.SelectMany(r => PolicyFlows.OfRuling(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
         ];
     }
@@ -48,7 +48,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         var near = PolicyState.Empty.Sets.ToBuilder();
         near[ServiceSets.Outside] = services;
         foreach (var service in services)
-            near[ServiceSets.EndpointsOf(service)] = ServiceJudge.EndpointsIn(policies, service);
+            near[ServiceSets.EndpointsOf(service)] = ServiceEvaluator.EndpointsIn(policies, service);
         ImmutableArray<IpAddress> endpoints =
             [.. services.SelectMany(s => near[ServiceSets.EndpointsOf(s)]).Select(e => e.Block.Network).Distinct().Order()];
         if (!endpoints.SequenceEqual(_endpoints))

@@ -16,17 +16,17 @@ namespace Fabric.Policy.Agent;
 /// <param name="recorder">Null if flow records are off.</param>
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class ClusterConnections(
-    NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterFacts> cluster, TimeProvider time,
+    NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterStatus> cluster, TimeProvider time,
     IConnectionRecords? recorder = null, AgentRemoting? remoting = null)
 {
     /// <summary>Questions that are on their way at the same time.</summary>
     private const int Parallel = 16;
 
     /// <summary>Of all nodes together, about 50 MB.</summary>
-    private const int MostConnections = 200_000;
+    private const int MaxConnections = 200_000;
 
     /// <summary>A question is one message. With more selectors it is simpler to ask for everything.</summary>
-    private const int MostSelectors = 200;
+    private const int MaxSelectors = 200;
 
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(30);
 
@@ -37,19 +37,19 @@ internal sealed class ClusterConnections(
         return recorder?.ReadConnectionsAsync(of.IsEmpty ? null : IsWanted, most, cancellationToken) ?? Task.FromResult(
             new ConnectionsAnswer(time.GetUtcNow(), node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], []));
 
-        bool IsWanted(SeenPod pod) =>
+        bool IsWanted(RecordedPod pod) =>
             of.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     });
 
-    public async Task<SeenByAll> ReadAllAsync(ImmutableArray<PodScope> of, CancellationToken cancellationToken)
+    public async Task<ClusterRecords> ReadAllAsync(ImmutableArray<PodScope> of, CancellationToken cancellationToken)
     {
         var (facts, now) = await loop.RunAsync(() => Task.FromResult((cluster(), state())));
         var bridge = now.Bridge.Configured;
         // Pods go on while their node's agent is stopped, and then it has to be named.
         var others = facts.Members.Where(m => !m.IsFormer && m.Node != node && m.State != MemberState.Removed).ToArray();
-        var most = Math.Max(100, MostConnections / (others.Length + 1));
+        var most = Math.Max(100, MaxConnections / (others.Length + 1));
         var question = string.Create(CultureInfo.InvariantCulture, $"{PolicyPaths.Connections}?most={most}")
-            + (of.Length > MostSelectors ? "" : string.Concat(of.Select(scope => $"&of={Uri.EscapeDataString($"{scope}")}")));
+            + (of.Length > MaxSelectors ? "" : string.Concat(of.Select(scope => $"&of={Uri.EscapeDataString($"{scope}")}")));
         using var places = new SemaphoreSlim(Parallel);
         var asked = others.Select(AskAsync).ToArray();
         var answers = new List<ConnectionsAnswer> { await ReadOwnAsync(of, most, cancellationToken) };
@@ -63,7 +63,7 @@ internal sealed class ClusterConnections(
         }
         silent.AddRange(answers.Where(a => a.Fault is not null).Select(a => new SilentAgent(a.Node, a.Fault!)));
         var blocks = facts.Members.SelectMany(m => m.PodCidrs).Concat(bridge?.PodCidrs ?? []);
-        return new SeenByAll([.. answers], [.. silent.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
+        return new ClusterRecords([.. answers], [.. silent.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
             [.. blocks.SelectMany(c => new[] { GatewayEndpoint.GatewayOf(c), GatewayEndpoint.IdentityOf(c) })])
         {
             ServiceCidrs = bridge?.ServiceCidrs ?? [],
@@ -74,8 +74,8 @@ internal sealed class ClusterConnections(
         async Task<(ConnectionsAnswer? Answer, SilentAgent? Fault)> AskAsync(MemberView other)
         {
             await places.WaitAsync(cancellationToken);
-            using var patience = new CancellationTokenSource(Within);
-            using var ended = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+            using var timeout = new CancellationTokenSource(Within);
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             try
             {
                 return (await AskOneAsync(other, question, ended.Token), null);
@@ -118,7 +118,7 @@ internal sealed class ClusterConnections(
 /// <param name="Silent">Those that are missing, or have not seen everything.</param>
 /// <param name="ClusterCidrs">The addresses of pods.</param>
 /// <param name="OfNodes">Those of them with which nodes speak to pods.</param>
-internal sealed record SeenByAll(
+internal sealed record ClusterRecords(
     ImmutableArray<ConnectionsAnswer> Answers, ImmutableArray<SilentAgent> Silent, ImmutableArray<Cidr> ClusterCidrs, ImmutableHashSet<IpAddress> OfNodes)
 {
     /// <summary>Services have their addresses here.</summary>

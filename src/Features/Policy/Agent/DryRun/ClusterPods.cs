@@ -36,7 +36,7 @@ internal sealed class ClusterPods
     /// <param name="clusterCidrs">The addresses of pods.</param>
     /// <exception cref="KubernetesException">The API does not answer, or refuses.</exception>
     public static async Task<ClusterPods> ReadAsync(
-        IKubernetesApi api, FollowedPolicies followed, IEnumerable<SeenPod> remembered, ImmutableArray<Cidr> clusterCidrs,
+        IKubernetesApi api, FollowedPolicies followed, IEnumerable<RecordedPod> remembered, ImmutableArray<Cidr> clusterCidrs,
         CancellationToken cancellationToken)
     {
         var pods = new ClusterPods(followed);
@@ -106,7 +106,7 @@ internal sealed class ClusterPods
 
     /// <summary>Adds a pod that is gone, as far as its addresses are free: a rule can't tell it from the next pod with the same one.</summary>
     /// <param name="its">A StatefulSet's pods come again under their names, so there may be several; the last one first.</param>
-    private void Remember(ImmutableArray<SeenPod> its)
+    private void Remember(ImmutableArray<RecordedPod> its)
     {
         var last = its[0];
         // The API learns of a new pod's address later than its node, and may have it as that of a pod whose end is not over.

@@ -15,12 +15,12 @@ internal static class DryRunParts
         .AddSingleton(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
-            return s.Make<ClusterConnections>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ClusterFacts>)cluster.Read);
+            return s.Make<ClusterConnections>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ClusterStatus>)cluster.Read);
         })
-        .AddSingleton<IPolicyTrials>(s =>
+        .AddSingleton<IPolicyDryRun>(s =>
         {
             var (loop, policies) = (s.GetRequiredService<EventLoop>(), s.GetRequiredService<PolicyFollower>());
-            return new PolicyTrials(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<NodeOptions>().NodeName,
+            return new PolicyDryRun(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<NodeOptions>().NodeName,
                 () => loop.RunAsync(() => Task.FromResult(policies.Followed)), s.GetRequiredService<ClusterConnections>().ReadAllAsync,
                 s.GetRequiredService<TimeProvider>());
         });

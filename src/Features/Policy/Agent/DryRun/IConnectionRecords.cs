@@ -5,5 +5,5 @@ public interface IConnectionRecords
 {
     /// <summary>Call it on the event loop.</summary>
     /// <param name="isWanted">Selects the pods whose connections count; null: all.</param>
-    Task<ConnectionsAnswer> ReadConnectionsAsync(Func<SeenPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
+    Task<ConnectionsAnswer> ReadConnectionsAsync(Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
 }

@@ -34,7 +34,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
 
     /// <summary>So many members are compared to tell each of several changes by itself. Of more, only the whole is told.</summary>
-    private const int MostCompared = 100_000;
+    private const int MaxCompared = 100_000;
 
     private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _told = [];
     private readonly Dictionary<PeerSelector, Served> _served = [];
@@ -49,14 +49,14 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     private bool _isTold;
     private bool _wasTold;
     private long? _aloneSince;
-    private double _patience = 1 + jitter();
+    private double _timeout = 1 + jitter();
 
     private sealed class Served
     {
         public int Readers { get; set; }
 
         /// <summary>Null until the members are known.</summary>
-        public PeerTrail? Trail { get; set; }
+        public PeerSetHistory? Trail { get; set; }
     }
 
     public Action<PeerSelector, string?>? Changed { get; set; }
@@ -199,12 +199,12 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     private bool IsAloneTooLong()
     {
         // Who tells may lack the right to read Services, and others would lack it too.
-        var within = _wanted.All(s => _told.ContainsKey(s) || (s.IsOfServices && _wasTold)) ? HoldsFor * _patience : FirstWithin;
-        if (others is { IsCutOff: true } && Nodes() * (_patience - 1) * BetweenLists is var turn && turn < within)
+        var within = _wanted.All(s => _told.ContainsKey(s) || (s.IsOfServices && _wasTold)) ? HoldsFor * _timeout : FirstWithin;
+        if (others is { IsCutOff: true } && Nodes() * (_timeout - 1) * BetweenLists is var turn && turn < within)
             within = turn;
         if (_aloneSince is not { } since || time.GetElapsedTime(since) < within)
             return false;
-        _patience = 1 + jitter();
+        _timeout = 1 + jitter();
         return true;
     }
 
@@ -249,7 +249,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
             if (watched.IsWatching && watched.Members(selector) is { } members)
                 _told[selector] = members;
         }
-        return _wanted.ToImmutableSortedDictionary(s => s.ToString(), s => _told.TryGetValue(s, out var told) ? PeerTrail.DigestOf(told) : null,
+        return _wanted.ToImmutableSortedDictionary(s => s.ToString(), s => _told.TryGetValue(s, out var told) ? PeerSetHistory.DigestOf(told) : null,
             StringComparer.Ordinal);
     }
 
@@ -289,10 +289,10 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
                     continue;
                 if (served.Trail is null)
                 {
-                    served.Trail = new PeerTrail(members);
+                    served.Trail = new PeerSetHistory(members);
                     continue;
                 }
-                if (changes.Count * members.Count <= MostCompared)
+                if (changes.Count * members.Count <= MaxCompared)
                 {
                     foreach (var (then, because) in changes.Where(c => c.Members is not null))
                         served.Trail.Follow(then!, because);
@@ -315,11 +315,11 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     /// <summary>What an agent has been told of one set.</summary>
     private sealed class Reader(PeerSelector selector, string? digest)
     {
-        private PeerTrail.Step? _step;
+        private PeerSetHistory.Step? _step;
 
         public PeerSelector Selector => selector;
 
-        public IEnumerable<PolicyPeersLine> Next(PeerTrail? trail)
+        public IEnumerable<PolicyPeersLine> Next(PeerSetHistory? trail)
         {
             if (trail is null)
                 yield break;

@@ -26,7 +26,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>So long may changes be on their way to Open vSwitch; kube-proxy's limit too.</summary>
-    private static readonly TimeSpan StepWithin = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
     private readonly LoopPulse _pulse = new(loop, time);
     private readonly Dictionary<int, HttpSocket> _open = [];
@@ -126,7 +126,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     }
 
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
-        await _pulse.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inStepAt < StepWithin;
+        await _pulse.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inStepAt < StepTimeout;
 
     private static async Task WriteAsync<T>(HttpContext context, bool isGood, T answer, JsonTypeInfo<T> json)
     {

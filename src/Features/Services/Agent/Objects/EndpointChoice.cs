@@ -38,8 +38,8 @@ internal static class EndpointChoice
             if (use != 0)
                 chosen.Add(new ServiceEndpoint(address, number, use | (traits.HasFlag(EndpointTraits.IsReady) ? 0 : EndpointUse.Terminating)));
         }
-        if (chosen.Count > ServiceFrontend.MostEndpoints)
-            chosen = [.. chosen.OrderByDescending(e => e.IsLocal).ThenBy(e => e).Take(ServiceFrontend.MostEndpoints)];
+        if (chosen.Count > ServiceFrontend.MaxEndpoints)
+            chosen = [.. chosen.OrderByDescending(e => e.IsLocal).ThenBy(e => e).Take(ServiceFrontend.MaxEndpoints)];
         chosen.Sort();
         return [.. chosen];
     }

@@ -22,7 +22,7 @@ public sealed class EndpointSliceReader(string node, string? zone)
         var endpoints = Endpoints(slice, isV6, problems);
         return (ports.IsEmpty || endpoints.IsEmpty) && problems.Count == 0 ? null : new SliceDefinition(service, isV6, ports, endpoints)
         {
-            Problems = [.. problems.Take(ServiceObjectReader.MostProblems)],
+            Problems = [.. problems.Take(ServiceObjectReader.MaxProblems)],
         };
     }
 

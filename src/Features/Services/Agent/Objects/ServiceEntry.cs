@@ -28,23 +28,23 @@ internal sealed class ServiceEntry(string ns, string name)
         Definition is { } known && known.Addresses.Any(a => a.Kind == ServiceAddressKind.Cluster && a.Address == address);
 
     /// <summary>Where it wants to listen.</summary>
-    public IEnumerable<ServicePlace> Places => Definition is not { } known ? [] :
+    public IEnumerable<ServiceClaim> Places => Definition is not { } known ? [] :
         from port in known.Ports
-        from place in known.Addresses.Select(a => new ServicePlace(a.Address, port.Protocol, port.Port))
+        from place in known.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
             .Concat(port.NodePort == 0 ? [] : known.Addresses.Where(a => a.Kind == ServiceAddressKind.Cluster)
-                .Select(a => ServicePlace.OfNode(a.Address.IsV6, port.Protocol, port.NodePort)))
+                .Select(a => ServiceClaim.OfNode(a.Address.IsV6, port.Protocol, port.NodePort)))
         select place;
 
     /// <summary>The frontends by which a node serves it, with the id 0.</summary>
-    public IEnumerable<ServiceFrontend> Frontends(ServicePlaces places) => Definition is not { } known ? [] :
+    public IEnumerable<ServiceFrontend> Frontends(ServiceClaims places) => Definition is not { } known ? [] :
         from address in known.Addresses
         where address.Kind == ServiceAddressKind.Cluster
         from port in known.Ports
-        where places.IsHeldBy(new ServicePlace(address.Address, port.Protocol, port.Port), this)
+        where places.IsHeldBy(new ServiceClaim(address.Address, port.Protocol, port.Port), this)
         select Frontend(known, port, address.Address.IsV6, places);
 
     /// <summary>What is wrong with the Service and its EndpointSlices.</summary>
-    public IEnumerable<ServiceProblem> Problems(ServicePlaces places)
+    public IEnumerable<ServiceProblem> Problems(ServiceClaims places)
     {
         foreach (var problem in (Definition?.Problems ?? []).Concat(Slices.Values.SelectMany(s => s.Problems)))
             yield return problem;
@@ -57,20 +57,20 @@ internal sealed class ServiceEntry(string ns, string name)
         {
             var count = Slices.Values.Where(s => s.Ports.Any(p => (p.Name, p.Protocol) == (port.Name, port.Protocol))).GroupBy(s => s.IsV6)
                 .Select(family => family.Sum(s => s.Endpoints.Length)).DefaultIfEmpty().Max();
-            if (count > ServiceFrontend.MostEndpoints)
-                yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {ServiceFrontend.MostEndpoints} serve; divide the Service");
+            if (count > ServiceFrontend.MaxEndpoints)
+                yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {ServiceFrontend.MaxEndpoints} serve; divide the Service");
         }
     }
 
     public override string ToString() => $"{ns}/{name}";
 
-    private ServiceFrontend Frontend(ServiceDefinition known, PortDefinition port, bool isV6, ServicePlaces places)
+    private ServiceFrontend Frontend(ServiceDefinition known, PortDefinition port, bool isV6, ServiceClaims places)
     {
         ImmutableArray<ServiceAddress> addresses =
         [
-            .. known.Addresses.Where(a => a.Address.IsV6 == isV6 && places.IsHeldBy(new ServicePlace(a.Address, port.Protocol, port.Port), this)),
+            .. known.Addresses.Where(a => a.Address.IsV6 == isV6 && places.IsHeldBy(new ServiceClaim(a.Address, port.Protocol, port.Port), this)),
         ];
-        var nodePort = port.NodePort != 0 && places.IsHeldBy(ServicePlace.OfNode(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
+        var nodePort = port.NodePort != 0 && places.IsHeldBy(ServiceClaim.OfNode(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
         var isExternal = addresses.Length > 1 || nodePort != 0;
         var usesCluster = known.InternalPolicy == TrafficPolicy.Cluster || isExternal;
         var endpoints = EndpointChoice.Of(Slices.Values, port, isV6, usesCluster);

@@ -15,7 +15,7 @@ public static class ServiceObjectReader
     private const string ProxyName = "service.kubernetes.io/service-proxy-name";
 
     private const int DefaultAffinitySeconds = 10_800;
-    private const int MostAffinitySeconds = 86_400;
+    private const int MaxAffinitySeconds = 86_400;
 
     /// <returns>Null for a Service that nodes do not serve: one that is headless, an ExternalName, or another program's.</returns>
     public static ServiceDefinition? Read(ServiceObject service)
@@ -33,12 +33,12 @@ public static class ServiceObjectReader
             ExternalPolicy = Policy(spec.ExternalTrafficPolicy),
             SourceRanges = SourceRanges(spec.LoadBalancerSourceRanges ?? [], problems),
             HealthCheckNodePort = spec.HealthCheckNodePort is > 0 and <= ushort.MaxValue and var port ? (ushort)port : (ushort)0,
-            Problems = [.. problems.Take(MostProblems)],
+            Problems = [.. problems.Take(MaxProblems)],
         };
     }
 
     /// <summary>How many problems of one object are told, because people read them.</summary>
-    internal const int MostProblems = 20;
+    internal const int MaxProblems = 20;
 
     internal static bool IsLeftAlone(ObjectMeta metadata) => metadata.Labels is { } labels && (labels.ContainsKey(Headless) || labels.ContainsKey(ProxyName));
 
@@ -113,10 +113,10 @@ public static class ServiceObjectReader
 
     private static int AffinitySeconds(int? seconds, List<ServiceProblem> problems)
     {
-        if ((seconds ?? DefaultAffinitySeconds) is >= 1 and <= MostAffinitySeconds and var valid)
+        if ((seconds ?? DefaultAffinitySeconds) is >= 1 and <= MaxAffinitySeconds and var valid)
             return valid;
         problems.Add(new ServiceProblem("spec.sessionAffinityConfig.clientIP.timeoutSeconds", Text(seconds),
-            $"write 1 to {MostAffinitySeconds}; {DefaultAffinitySeconds} holds meanwhile"));
+            $"write 1 to {MaxAffinitySeconds}; {DefaultAffinitySeconds} holds meanwhile"));
         return DefaultAffinitySeconds;
     }
 

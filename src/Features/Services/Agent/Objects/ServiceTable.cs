@@ -11,7 +11,7 @@ public sealed class ServiceTable
 {
     private readonly Dictionary<(string Namespace, string Name), ServiceEntry> _services = [];
     private readonly Dictionary<(string Namespace, string Slice), string> _serviceOf = [];
-    private readonly ServicePlaces _places = new();
+    private readonly ServiceClaims _places = new();
     private readonly HashSet<uint> _ids = [];
 
     /// <summary>What may differ from the state, in the order in which it changed.</summary>
@@ -102,7 +102,7 @@ public sealed class ServiceTable
 
     private void Settle(ServiceEntry service)
     {
-        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_places).Take(ServiceObjectReader.MostProblems)];
+        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_places).Take(ServiceObjectReader.MaxProblems)];
         if (problems.IsEmpty)
             _problems.Remove(service.ToString());
         else
@@ -114,7 +114,7 @@ public sealed class ServiceTable
     private uint NextId()
     {
         do
-            _lastId = _lastId == ServiceFrontend.MostId ? 1 : _lastId + 1;
+            _lastId = _lastId == ServiceFrontend.MaxId ? 1 : _lastId + 1;
         while (!_ids.Add(_lastId));
         return _lastId;
     }

@@ -10,22 +10,22 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
 {
     /// <summary>
     /// How long an agent may be away before its node loses its addresses. A restart is shorter. Without an agent, the node falls silent by itself after
-    /// <see cref="AddressPlaces.HeldAtMost"/>.
+    /// <see cref="AddressAssignments.HeldAtMost"/>.
     /// </summary>
     private static readonly TimeSpan AgentAwayFor = TimeSpan.FromSeconds(20);
 
-    private static readonly AddressPlaces s_places = new();
+    private static readonly AddressAssignments s_places = new();
 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
-    private readonly ClusterEntity<AddressPlaces.State> _places = term.Entities.Of(AddressPlaces.Stream);
+    private readonly ClusterEntity<AddressAssignments.State> _assignments = term.Entities.Of(AddressAssignments.Stream);
 
-    public ImmutableSortedDictionary<IpAddress, AddressPlaces.Place> Places => _places.State.Places;
+    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Places => _assignments.State.Places;
 
     /// <param name="seen">Null while they can't be read: then each address stays among the nodes that it had.</param>
     public async Task<TimeSpan?> AssignAsync(AddressObservation? seen, CancellationToken cancellationToken)
     {
         // Clusters without address pools have no such stream.
-        if (_addresses.State.Held.IsEmpty && _places.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
+        if (_addresses.State.Held.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
             return null;
         // A new holder may have to wait for Kubernetes, and must not take addresses for gone that it has not read.
         if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
@@ -33,20 +33,20 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
         term.Silent.Look(term.Members);
         var (away, next) = term.Silent.After(AgentAwayFor);
         var sync = SyncOf(seen, NodesThatMay([.. away.Select(a => a.Node.Node)]));
-        while (s_places.Decide(_places.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
+        while (s_places.Decide(_assignments.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
         {
-            if (term.Unless(await _places.AskAsync(sync, cancellationToken)) is { } retry)
+            if (term.Unless(await _assignments.AskAsync(sync, cancellationToken)) is { } retry)
                 return retry;
         }
         return next;
     }
 
-    private AddressPlaces.Command.Sync SyncOf(AddressObservation? seen, ImmutableSortedDictionary<NodeName, string?> members)
+    private AddressAssignments.Command.Sync SyncOf(AddressObservation? seen, ImmutableSortedDictionary<NodeName, string?> members)
     {
         var (held, objects) = (_addresses.State.Held, term.Nodes?.Look());
         if (seen is null || term.Nodes is not null && objects is null)
-            return new(held.ToImmutableSortedDictionary(h => h.Key, h => _places.State.Places.GetValueOrDefault(h.Key)?.Among), members);
-        var candidates = new AddressCandidates(seen, _places.State, members, objects, term.Interfaces, ignoresExcludeLabel);
+            return new(held.ToImmutableSortedDictionary(h => h.Key, h => _assignments.State.Places.GetValueOrDefault(h.Key)?.Among), members);
+        var candidates = new AddressCandidates(seen, _assignments.State, members, objects, term.Interfaces, ignoresExcludeLabel);
         var found = held.ToDictionary(h => h.Key, h => candidates.For(h.Key, h.Value));
         return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Among), members)
         {
@@ -69,7 +69,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
 
         // Until the objects have been read, what an earlier holder saw counts.
         bool IsLeftOut(NodeName node) => objects is null
-            ? _places.State.Barred.GetValueOrDefault(node) == leftOut
+            ? _assignments.State.Barred.GetValueOrDefault(node) == leftOut
             : objects.GetValueOrDefault(node)?.IsLeftOutOfLoadBalancing == true;
     }
 }

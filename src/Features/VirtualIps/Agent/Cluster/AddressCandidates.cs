@@ -8,7 +8,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>An instance serves one round.</remarks>
 /// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
 /// <param name="objects">Null outside Kubernetes.</param>
-internal sealed class AddressCandidates(AddressObservation seen, AddressPlaces.State places, ImmutableSortedDictionary<NodeName, string?> members,
+internal sealed class AddressCandidates(AddressObservation seen, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
     ImmutableSortedDictionary<NodeName, NodeObservation>? objects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
 {
     public const string Excluded = $"its Node object has the label {NodeObservation.LeftOutLabel}";
@@ -30,18 +30,18 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressPlaces.S
         uses.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
 
     /// <returns>The only nodes that may announce the address, or null for all.</returns>
-    public (ImmutableArray<NodeName>? Among, AddressPlaces.Details Details) For(IpAddress address, ImmutableArray<ClusterAddresses.Use> uses)
+    public (ImmutableArray<NodeName>? Among, AddressAssignments.Details Details) For(IpAddress address, ImmutableArray<ClusterAddresses.Use> uses)
     {
         var pool = seen.Pools.Where(p => p.Ref.Name == uses[0].Pool).Concat(seen.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
         var claims = uses.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
         var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(uses));
         var local = WithEndpoints(claims, address.IsV6);
-        var before = places.Places.GetValueOrDefault(address);
+        var before = assignments.Places.GetValueOrDefault(address);
         var among = eligible.IsAll && !eligible.Nodes.IsEmpty ? local
             : Sample(local is { } only ? eligible.Nodes.Intersect(only) : eligible.Nodes, address, before);
         var whyNotHere = before?.Node is { } node ? eligible.Refused.GetValueOrDefault(node) : null;
         var whyNowhere = among is { IsEmpty: true } && local is not { IsEmpty: true } ? WhyNowhere(eligible, local) : null;
-        return (among, new AddressPlaces.Details(BindingOf(pool, claims), whyNotHere, whyNowhere));
+        return (among, new AddressAssignments.Details(BindingOf(pool, claims), whyNotHere, whyNowhere));
     }
 
     /// <summary>An agent of an earlier release would not update the ports when it runs the singletons, and new ones would stay closed.</summary>
@@ -95,14 +95,14 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressPlaces.S
     }
 
     /// <summary>Prefers the stored candidates, so that a node that joins changes no address.</summary>
-    private ImmutableArray<NodeName> Sample(ImmutableSortedSet<NodeName> nodes, IpAddress address, AddressPlaces.Place? before)
+    private ImmutableArray<NodeName> Sample(ImmutableSortedSet<NodeName> nodes, IpAddress address, AddressAssignments.Assignment? before)
     {
         if (nodes.Count <= MaxStored)
             return [.. nodes];
         var start = (int)(NodeLoad.Hash(address.ToString()) % nodes.Count);
         var preferred = new[] { before?.Node }.OfType<NodeName>().Concat(before?.Among ?? []).Where(nodes.Contains)
             .Concat(Enumerable.Range(start, nodes.Count).Select(i => nodes[i % nodes.Count]));
-        var fit = preferred.Where(n => members[n] is null && !places.Failed.ContainsKey(n));
+        var fit = preferred.Where(n => members[n] is null && !assignments.Failed.ContainsKey(n));
         return [.. (fit.Any() ? fit : preferred).Distinct().Take(MaxStored).Order()];
     }
 

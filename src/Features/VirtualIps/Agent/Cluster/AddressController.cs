@@ -17,7 +17,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private static readonly ClusterAddresses s_addresses = new();
 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
-    private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressRest> _resting = new(term.Time);
+    private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _resting = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
@@ -45,7 +45,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         if (await TakeBackAsync(objects.Claims, cancellationToken) is { } notBack)
             return (null, notBack);
         var (rested, next) = _resting.Look(_addresses.State.Resting, term.Settings.Quarantine);
-        if (!rested.IsEmpty && term.Unless(await _addresses.AskAsync(new ClusterAddresses.Command.EndRest(rested), cancellationToken)) is { } restless)
+        if (!rested.IsEmpty && term.Unless(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
             return (null, restless);
         var (refusals, retry) = await GiveAsync(objects.Claims, cancellationToken);
         var held = HeldByUid();

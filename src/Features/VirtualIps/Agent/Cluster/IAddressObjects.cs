@@ -79,18 +79,18 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     public bool IsLocal { get; init; }
 
     /// <summary>These nodes; null: it takes connections at every one.</summary>
-    public EndpointPlaces? Places { get; init; }
+    public EndpointLocations? Places { get; init; }
 
     /// <summary>Why what it asks for can't be read, naming the field; null if it can.</summary>
     public string? Fault { get; init; }
 
     public bool IsService => Ref.Kind == ServiceObject.Resource.Kind;
 
-    public AddressHolder Holder => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
+    public AddressOwner Holder => new(Ref.Kind, Ref.Namespace, Ref.Name, Ref.Uid);
 }
 
 /// <summary>The nodes that have endpoints of each family, in the order of their names.</summary>
-public sealed record EndpointPlaces(ImmutableArray<NodeName> V4, ImmutableArray<NodeName> V6)
+public sealed record EndpointLocations(ImmutableArray<NodeName> V4, ImmutableArray<NodeName> V6)
 {
     public ImmutableArray<NodeName> Of(bool isV6) => isV6 ? V6 : V4;
 }
@@ -104,7 +104,8 @@ public sealed record AddressAnswers(
         ImmutableSortedDictionary.Create<string, ClaimAnswer>(StringComparer.Ordinal));
 
     /// <summary>The node of each address.</summary>
-    public ImmutableSortedDictionary<IpAddress, AddressPlaces.Place> Places { get; init; } = ImmutableSortedDictionary<IpAddress, AddressPlaces.Place>.Empty;
+    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Places { get; init; } = ImmutableSortedDictionary<IpAddress,
+        AddressAssignments.Assignment>.Empty;
 }
 
 /// <summary>The status that an AddressPool object should have.</summary>

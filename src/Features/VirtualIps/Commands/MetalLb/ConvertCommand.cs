@@ -45,7 +45,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
             objects.AddRange(await ReadAsync(file, cancellationToken));
         var conversion = new MetalLbConversion(objects);
         var pools = conversion.Run();
-        WaitingLine.End();
+        ProgressLine.End();
         await using (var output = AnswerStream.Buffered())
             output.Write(ManifestText.Of(pools, common.IsJson(parsed)));
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))

@@ -41,12 +41,12 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Actio
         return _slices.HasSynced;
     }
 
-    public EndpointPlaces Of(string ns, string service)
+    public EndpointLocations Of(string ns, string service)
     {
         if (_taken is not { } taken || !ReferenceEquals(taken.Slices, _slices.Objects))
             _taken = taken = (_slices.Objects, _slices.Objects.Values.OfType<Slice>().ToLookup(s => s.Service));
         var own = taken.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
-        return new EndpointPlaces(Nodes(own[false]), Nodes(own[true]));
+        return new EndpointLocations(Nodes(own[false]), Nodes(own[true]));
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -34,7 +34,7 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
     /// <summary>A Service of which something is to be known, with the labels that pools select by.</summary>
     private sealed record Request(AddressClaim Claim, ObjectMeta Metadata)
     {
-        public static Request? Of(ServiceObject service) => ServiceAskReader.Read(service) is { } claim
+        public static Request? Of(ServiceObject service) => ServiceRequestReader.Read(service) is { } claim
             ? new Request(claim, new ObjectMeta(service.Metadata.Name, service.Metadata.Namespace, Labels: service.Metadata.Labels))
             : null;
     }

@@ -1,0 +1,45 @@
+using Fabric.Actors;
+using Fabric.Agent.Options;
+using Fabric.Cluster;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Cluster;
+
+/// <summary>This node's standing in the cluster: member, removed or drained. The node's journal keeps it, so it is known without the store.</summary>
+/// <remarks>Lives on the event loop. It also knows what could not be journalled yet.</remarks>
+public sealed class MembershipStatus(NodeParameters node, IEntityHost host, NodeFold fold, TimeProvider time)
+{
+    private bool? _isRemoved;
+    private bool? _isDrained;
+    private string? _reason;
+
+    /// <summary>Why this node is not a member; null if it is.</summary>
+    public string? Removal => (_isRemoved ?? fold.State.Removal is not null) ? _reason ?? fold.State.Removal?.Reason : null;
+
+    public bool IsDrained => _isDrained ?? fold.State.IsDrained;
+
+    public void Removed(FormerMember former, Causation? cause)
+    {
+        var isNews = Removal is null;
+        (_isRemoved, _reason) = (true, former.Reason);
+        if (isNews)
+            Record(new NodeEvent.RemovedFromCluster(former.Reason, time.GetUtcNow()), cause);
+    }
+
+    public void IsMember(Member member, Causation? cause)
+    {
+        var wasRemoved = Removal is not null;
+        (_isRemoved, _reason) = (false, null);
+        if (wasRemoved)
+            Record(new NodeEvent.RejoinedCluster(member.Incarnation), cause);
+        var wasDrained = IsDrained;
+        _isDrained = member.IsDrained;
+        if (wasDrained != member.IsDrained)
+            Record(new NodeEvent.DrainChanged(member.IsDrained), cause);
+    }
+
+    private void Record(NodeEvent e, Causation? cause) =>
+        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), CorrelationId.None, cause);
+}

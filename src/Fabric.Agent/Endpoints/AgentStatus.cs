@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Remoting;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Endpoints;
+
+/// <summary>The node at one moment of its event loop. Immutable: any thread may read it, as long as it likes.</summary>
+/// <param name="Programmed">What Open vSwitch has confirmed.</param>
+/// <param name="Paths">Empty where BFD is off.</param>
+/// <param name="Actors">The entities' actors.</param>
+/// <param name="ActorRestarts">How often they have failed and recovered since the agent's start.</param>
+public sealed record AgentStatus(
+    DateTimeOffset At,
+    AgentIdentity Identity,
+    Readiness Readiness,
+    NodeState State,
+    bool SwitchConnected,
+    bool SwitchInStep,
+    string? SwitchVersion,
+    long ReconciledOrdering,
+    ImmutableArray<PlannedFlow> Programmed,
+    ImmutableSortedDictionary<NodeName, BfdStatus> Paths,
+    ImmutableArray<EntityStatus> Actors,
+    int ActorRestarts,
+    ClusterStatus? Cluster)
+{
+    /// <summary>Why other nodes do not reach this one's address, or only with small packets; null if they do.</summary>
+    public string? UnderlayFault { get; init; }
+
+    /// <summary>Which routes of others lead to addresses of the cluster's pods, and what that means; null if there are none.</summary>
+    public string? OthersRoutes { get; init; }
+
+    /// <summary>The objects whose flows Open vSwitch refuses.</summary>
+    public ImmutableArray<FlowRefusal> Refusals { get; init; } = [];
+
+    /// <summary>Null if this agent takes no part in the cluster of agents.</summary>
+    public RemotingStatus? Remoting { get; init; }
+
+    /// <summary>How full the connection tracker is; null while that is not known.</summary>
+    public ConntrackLoad? Tracker { get; init; }
+
+    /// <summary>Each adds to a peer in <c>fabric mesh</c> what a feature knows and the journal does not.</summary>
+    public ImmutableArray<Func<PeerEntry, PeerEntry>> PeerDetails { get; init; } = [];
+
+    /// <summary>The problems that features report in <c>fabric status</c>.</summary>
+    public ImmutableArray<string> Conditions { get; private init; } = [];
+
+    /// <summary>The conditions that features report in the node's NodeNetwork.</summary>
+    public ImmutableArray<NodeCondition> ObjectConditions { get; private init; } = [];
+
+    public int ActorsAlive => Actors.Count(a => a.IsAlive);
+
+    /// <summary>The depth of the deepest mailbox.</summary>
+    public int MailboxDepth => Actors.Select(a => a.MailboxDepth).DefaultIfEmpty().Max();
+
+    /// <summary>The actors that take no commands.</summary>
+    public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StoppedBecause is not null);
+
+    /// <summary>The facts that are also known of a past moment. Answers about now and about the past are made from these.</summary>
+    public StateAt Now => new(At, Identity.Node, State);
+
+    /// <summary>Adds problems to <see cref="Conditions"/>; null entries are skipped.</summary>
+    public AgentStatus WithConditions(params IEnumerable<string?> messages) => this with { Conditions = [.. Conditions, .. messages.OfType<string>()] };
+
+    public AgentStatus WithObjectCondition(NodeCondition condition) => this with { ObjectConditions = ObjectConditions.Add(condition) };
+}
+
+/// <summary>Who this agent is; fixed for its life.</summary>
+public sealed record AgentIdentity(
+    NodeName Node, string Uid, long Incarnation, string Version, DateTimeOffset StartedAt);
+
+/// <summary>A Kubernetes status condition, without its time.</summary>
+public sealed record NodeCondition(string Type, bool IsTrue, string Reason, string Message);

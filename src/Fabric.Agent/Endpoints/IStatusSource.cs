@@ -1,0 +1,18 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Agent.Endpoints;
+
+/// <summary>Contributes conditions to <c>fabric status</c> or to the node's NodeNetwork.</summary>
+public interface IStatusSource
+{
+    /// <summary>Adds what it knows. Called on the event loop, which waits meanwhile.</summary>
+    AgentStatus AddTo(AgentStatus status);
+}
+
+/// <summary>How a feature registers that it has something to say.</summary>
+public static class StatusSourceRegistration
+{
+    /// <typeparam name="T">Registered as a service of its own.</typeparam>
+    public static IServiceCollection AddStatus<T>(this IServiceCollection services)
+        where T : class, IStatusSource => services.AddSingleton<IStatusSource>(s => s.GetRequiredService<T>());
+}

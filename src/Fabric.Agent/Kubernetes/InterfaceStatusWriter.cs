@@ -1,0 +1,105 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Fabric.Agent.CniSpec;
+using Fabric.Datapath;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Kubernetes;
+
+/// <summary>
+/// Notes on each pod which further interfaces it has got: in the annotation that tools around ovn4nfv read, and in the one that all others read.
+/// </summary>
+/// <remarks>
+/// Lives on the event loop. It compares what is there with what should be, so a note that an agent could not write is written by the next one. No ADD
+/// waits for it.
+/// </remarks>
+/// <param name="state">The node's state, which says what each pod has.</param>
+public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, AgentLog log)
+{
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+
+    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
+
+    /// <summary>Keeps the notes until cancelled.</summary>
+    public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
+
+    private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
+    {
+        foreach (var (pod, notes) in Missing().ToList())
+        {
+            // Another pod of the same name has another uid, and refuses the patch. So does one on which Multus has written meanwhile.
+            var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = notes };
+            if (notes.ContainsKey(InterfaceAnnotations.StatusKey) && pod.Version.Length > 0)
+                metadata["resourceVersion"] = pod.Version;
+            var patch = new JsonObject { ["metadata"] = metadata };
+            try
+            {
+                // With the status go only metadata and status: the right to change more is not needed.
+                await api.PatchAsync(PodObject.Resource, pod.Namespace, pod.Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(patch.ToJsonString())),
+                    "status", cancellationToken);
+            }
+            catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Conflict)
+            {
+                // The pod is gone, is another one, or has changed. The next look decides anew.
+            }
+            catch (KubernetesException e)
+            {
+                _writes.Failed($"annotation {string.Join(", ", notes.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written", e);
+                return false;
+            }
+        }
+        _writes.Succeeded();
+        return true;
+    }
+
+    private IEnumerable<(PodSummary Pod, JsonObject Notes)> Missing()
+    {
+        var ports = state().Ports;
+        foreach (var further in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })
+                     .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.MadeWith!.Value }))
+        {
+            if (ports.GetValueOrDefault(further.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } first
+                && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } asked } known && known.IsFor(pod)
+                && NotesOf(asked, first, [.. further]) is { Count: > 0 } notes)
+                yield return (known, notes);
+        }
+    }
+
+    /// <summary>The annotations that are not as they should be.</summary>
+    private static JsonObject NotesOf(InterfaceAnnotations asked, PortState first, PortState[] further)
+    {
+        var notes = new JsonObject();
+        if (Text(asked, first, further) is var text && text != asked.Note)
+            notes[asked.NoteKey] = text;
+        if (NetworkStatus.Of(asked.Status, first, further) is { } status)
+            notes[InterfaceAnnotations.StatusKey] = status;
+        return notes;
+    }
+
+    private static string Text(InterfaceAnnotations asked, PortState first, IEnumerable<PortState> further)
+    {
+        var list = new JsonArray([.. further.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isFurther: true))]);
+        // ONAP's plugin never made the pod's first interface.
+        if (asked.Key == InterfaceAnnotations.NfnKey)
+            list.Add(Entry(first, "*", isFurther: false));
+        return list.ToJsonString();
+    }
+
+    private static JsonObject Entry(PortState port, string name, bool isFurther)
+    {
+        var route = port.Request!.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && port.Ready!.RoutesLeftOut?.Contains(r) != true);
+        var entry = new JsonObject
+        {
+            ["ip_address"] = port.Addresses.Select(a => a.ToString()).FirstOrDefault() ?? "",
+            ["mac_address"] = port.Request.Mac.ToString(),
+            ["gateway_ip"] = (route?.Gateway ?? port.Assigned.Values.OrderBy(a => a.Address.Address).Select(a => (IpAddress?)a.Gateway).FirstOrDefault())
+                ?.ToString() ?? "",
+        };
+        if (isFurther)
+            entry["defaultGateway"] = route is null ? "false" : "true";
+        entry["interface"] = name;
+        return entry;
+    }
+}

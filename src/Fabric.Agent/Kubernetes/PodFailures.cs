@@ -1,0 +1,57 @@
+using Fabric.Agent.CniServer;
+
+namespace Fabric.Agent.Kubernetes;
+
+/// <summary>Decides which failed calls are worth an Event, and forgets failures that have passed.</summary>
+/// <remarks>
+/// <para>
+/// A failed ADD is worth one at once. "Try again later" (11) is worth one only if no ADD of the pod has succeeded for <see cref="Patience"/>: an
+/// agent or an Open vSwitch that starts takes seconds, and the runtime tries again by itself.
+/// </para>
+/// <para>A failed DEL is worth one if the runtime has been repeating it for <see cref="DetachPatience"/>.</para>
+/// </remarks>
+internal sealed class PodFailures
+{
+    public const string AttachFailed = "FabricAttachFailed";
+    public const string DetachFailed = "FabricDetachFailed";
+
+    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(30);
+
+    public static TimeSpan DetachPatience { get; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>A call that was not repeated for this long has been given up. The next failure is a new one.</summary>
+    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
+
+    private const int MaxTroubles = 1024;
+
+    private readonly OrderedDictionary<(bool IsAdd, string Key), (TimeSpan Since, TimeSpan Last)> _troubles = [];
+
+    /// <summary>Whether a success would end a known failure.</summary>
+    public bool Any => _troubles.Count > 0;
+
+    /// <param name="now">Monotonic.</param>
+    /// <returns>The event's reason and message; null if there is nothing to report.</returns>
+    public (string Reason, string Message)? Judge(PodCall call, TimeSpan now)
+    {
+        // The runtime makes a new container for each ADD of a pod, but repeats a DEL for the same container.
+        var key = (call.IsAdd, call.IsAdd ? $"{call.Pod.Uid}/{call.Pod}" : call.Container);
+        if (call.Code == 0)
+        {
+            _troubles.Remove(key);
+            return null;
+        }
+        if (call.IsAdd && call.Code != (int)Messages.Cni.CniErrorCode.TryAgainLater)
+            return (AttachFailed, call.Message);
+        var since = _troubles.TryGetValue(key, out var known) && now - known.Last < Memory ? known.Since : now;
+        _troubles.Remove(key);
+        if (_troubles.Count == MaxTroubles)
+            _troubles.RemoveAt(0);
+        _troubles.Add(key, (since, now));
+        if (now - since < (call.IsAdd ? Patience : DetachPatience))
+            return null;
+        var lasts = $"for {(now - since).TotalSeconds:0} s now";
+        return call.IsAdd
+            ? (AttachFailed, $"could not be attached {lasts}: {call.Message}")
+            : (DetachFailed, $"an interface of this pod could not be removed {lasts}: {call.Message}");
+    }
+}

@@ -1,0 +1,49 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Remoting;
+
+namespace Fabric.Agent.Remoting;
+
+/// <summary>Writes into the node's journal which other agents stop answering, answer again, join or are gone.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+public sealed class ObservationRecorder(AgentRemoting remoting, ChangeSignal changes, string cluster, IEntityHost host, NodeFold fold)
+    : IAgentPart
+{
+    private readonly PersistenceId _stream = AgentEvent.Stream(cluster);
+    private ImmutableArray<AgentObservation> _before;
+    private long _last;
+
+    public Task RunAsync(CancellationToken cancellationToken) => changes.SubscribeAsync(() => Compare(remoting.Read()), cancellationToken);
+
+    /// <summary>What an agent sees when it has joined is no news, and what it does not see while it is no member none either.</summary>
+    private void Compare(RemotingStatus status)
+    {
+        // The signal tells of much else, such as each node that joins.
+        if (!status.IsUp || status.Members.IsEmpty || status.Members == _before)
+            return;
+        var before = _before.IsDefault ? status.Members : _before;
+        _before = status.Members;
+        foreach (var now in status.Members)
+        {
+            var was = before.FirstOrDefault(m => m.Node == now.Node);
+            if (was is null)
+                Record(number => new AgentEvent.AgentJoined(_stream, number, new NodeName(now.Node)));
+            else if (was.IsReachable && !now.IsReachable)
+                Record(number => new AgentEvent.AgentUnreachable(_stream, number, new NodeName(now.Node), now.UnreachableFrom));
+            else if (!was.IsReachable && now.IsReachable)
+                Record(number => new AgentEvent.AgentReachable(_stream, number, new NodeName(now.Node)));
+        }
+        foreach (var was in before.Where(m => status.Members.All(n => n.Node != m.Node)))
+            Record(number => new AgentEvent.AgentGone(_stream, number, new NodeName(was.Node), was.UnreachableFrom));
+    }
+
+    private void Record(Func<long, AgentEvent> next)
+    {
+        _last = Math.Max(_last, fold.State.Observed.GetValueOrDefault(_stream)) + 1;
+        host.Tell(ClusterObserver.Id(_stream), new ClusterObserver.Observe(next(_last)), CorrelationId.None);
+    }
+}

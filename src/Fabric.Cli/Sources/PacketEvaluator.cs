@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine;
+using Fabric.History;
+using Fabric.Linux;
+using Fabric.Messages;
+using Fabric.Ovs.Scratch;
+using Fabric.Ovs.Unixctl;
+
+namespace Fabric.Cli;
+
+/// <summary>Determines what flows do to a packet.</summary>
+internal sealed class PacketEvaluator : IAsyncDisposable
+{
+    private readonly IPacketTracer _tracer;
+    private readonly ScratchSwitch? _scratch;
+
+    /// <summary>Where this machine's Open vSwitch is asked; null: the question is about the past.</summary>
+    private readonly (NodeName Node, string RunDirectory)? _now;
+
+    private PacketEvaluator(string name, IPacketTracer tracer, ScratchSwitch? scratch, (NodeName Node, string RunDirectory)? now = null) =>
+        (Name, _tracer, _scratch, _now) = (name, tracer, scratch, now);
+
+    public string Name { get; }
+
+    /// <summary>Whether an Open vSwitch evaluates the flows.</summary>
+    public bool IsSwitch => _tracer is not RecordedTracer;
+
+    /// <summary>Asks this machine's Open vSwitch about its own node, and evaluates other nodes' flows in this process.</summary>
+    /// <exception cref="CommandException">Open vSwitch does not run.</exception>
+    public static PacketEvaluator OfNow(NodeName local, string runDir)
+    {
+        try
+        {
+            return new PacketEvaluator("this machine's Open vSwitch", new SwitchTracer(local, UnixctlClient.Find(runDir), new RecordedTracer()), null,
+                (local, runDir));
+        }
+        catch (UnixctlException e)
+        {
+            throw new CommandException(ExitCode.Unreachable,
+                $"{e.Message}\nName its run directory with --ovs-run-dir; --at -1s asks the journal instead", e);
+        }
+    }
+
+    /// <summary>Evaluates recorded flows in this process, which takes no time.</summary>
+    public static PacketEvaluator OfRecordedFlows() => new("Fabric's own evaluation of the flows of that time", new RecordedTracer(), null);
+
+    /// <summary>Starts a private Open vSwitch. On a machine without one, Fabric evaluates the same flows itself.</summary>
+    /// <param name="tell">Gets the reason in that case.</param>
+    public static async Task<PacketEvaluator> OfThePastAsync(Action<string> tell, CancellationToken cancellationToken)
+    {
+        var folder = Directory.CreateTempSubdirectory("fabric-").FullName;
+        try
+        {
+            var scratch = await ScratchSwitch.StartAsync(folder, TimeProvider.System, cancellationToken);
+            return new PacketEvaluator("an Open vSwitch with the flows of that time", new ScratchTracer(scratch), scratch);
+        }
+        catch (ScratchSwitchException e)
+        {
+            tell($"fabric: {e.Message}; the flows are evaluated without Open vSwitch");
+            if (Directory.Exists(folder))
+                Directory.Delete(folder, recursive: true);
+            return OfRecordedFlows();
+        }
+    }
+
+    /// <exception cref="CommandException">Open vSwitch could not answer.</exception>
+    public async Task<Exchange> AskAsync(ImmutableArray<PastNode> nodes, PacketQuestion question, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await new Exchanges(_tracer).SendAsync(await WithTrackerAsync(nodes, cancellationToken), question, cancellationToken);
+        }
+        catch (Exception e) when (e is UnixctlException or ScratchSwitchException or Ovs.OpenFlow.OpenFlowException)
+        {
+            throw new CommandException(ExitCode.Wrong, $"{Name} could not trace the packet: {e.Message}", e);
+        }
+    }
+
+    private async Task<ImmutableArray<PastNode>> WithTrackerAsync(ImmutableArray<PastNode> nodes, CancellationToken cancellationToken) =>
+        _now is { } now && nodes.FirstOrDefault(n => n.Name == now.Node) is { } local
+            ? nodes.Replace(local, local with { Tracker = await ConntrackLoad.ReadAsync(local.State, now.RunDirectory, Sysctl.Proc, cancellationToken) })
+            : nodes;
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_scratch is not null)
+            await _scratch.DisposeAsync();
+    }
+}

@@ -1,0 +1,86 @@
+using System.Diagnostics;
+using System.Globalization;
+
+namespace Fabric.CommandLine.Output;
+
+/// <summary>
+/// Tells a user at a terminal that a question takes longer than a second, and how much was read for it. It disappears before the answer.
+/// </summary>
+/// <remarks>Only on standard error, and only if that is a terminal. A process has one terminal and one question. Any thread.</remarks>
+public static class ProgressLine
+{
+    private const string Clear = "\r\u001b[K";
+
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_pace = TimeSpan.FromMilliseconds(500);
+    // Smaller amounts say nothing about the reading of a journal.
+    private const long Much = 1 << 20;
+
+    private static readonly Lock s_lock = new();
+    private static Timer? s_timer;
+    private static bool s_isShown;
+
+    public static void Begin()
+    {
+        if (Console.IsErrorRedirected)
+            return;
+        var (began, readBefore) = (Stopwatch.GetTimestamp(), BytesRead());
+        lock (s_lock)
+            s_timer = new Timer(_ => Show(Stopwatch.GetElapsedTime(began), BytesRead() - readBefore), null, s_patience, s_pace);
+    }
+
+    public static void End()
+    {
+        lock (s_lock)
+        {
+            s_timer?.Dispose();
+            s_timer = null;
+            Hide();
+        }
+    }
+
+    /// <summary>Replaces the waiting line by a line that stays.</summary>
+    public static void Interrupt(string line)
+    {
+        lock (s_lock)
+        {
+            Hide();
+            Console.Error.Write($"{line}\n");
+        }
+    }
+
+    private static void Show(TimeSpan elapsed, long read)
+    {
+        lock (s_lock)
+        {
+            // The callback may have started before the timer was disposed.
+            if (s_timer is null)
+                return;
+            Console.Error.Write(string.Create(CultureInfo.InvariantCulture,
+                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= Much ? $", {Words.Bytes(read)} read" : "")} …"));
+            s_isShown = true;
+        }
+    }
+
+    private static void Hide()
+    {
+        if (s_isShown)
+            Console.Error.Write(Clear);
+        s_isShown = false;
+    }
+
+    /// <summary>All bytes that this process has read from files and sockets (proc(5), rchar); 0 if the kernel does not count them.</summary>
+    private static long BytesRead()
+    {
+        const string Counter = "rchar: ";
+        try
+        {
+            return File.ReadLines("/proc/self/io").FirstOrDefault(l => l.StartsWith(Counter, StringComparison.Ordinal)) is { } line
+                && long.TryParse(line.AsSpan(Counter.Length), CultureInfo.InvariantCulture, out var bytes) ? bytes : 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
+}

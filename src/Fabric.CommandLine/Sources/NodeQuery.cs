@@ -1,0 +1,141 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Sources;
+
+/// <summary>Asks this node's agent, another node's, or all of them, and shows each answer.</summary>
+public static class NodeQuery
+{
+    /// <summary>Each request takes one of the admin socket's 64 connections, and the agent closes further ones.</summary>
+    public const int MaxParallelRequests = 16;
+
+    /// <param name="write">Shows an answer to people.</param>
+    /// <param name="remark">The prefix of lines that are not part of an answer.</param>
+    /// <param name="select">The part of an answer that is asked for; null: all of it.</param>
+    /// <returns>The highest exit code of all answers; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
+    public static async Task<int> AskAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
+        Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string remark = "",
+        Func<T, T>? select = null)
+    {
+        using var agent = common.Connect(parsed, asksAll: true);
+        if (!parsed.GetValue(common.AllNodes))
+        {
+            var (body, answer) = await agent.GetAsync(path, json, cancellationToken);
+            await ShowAsync(common, parsed, Selected(body, ref answer), answer, write, null, cancellationToken);
+            return exitCode?.Invoke(answer) ?? ExitCode.Ok;
+        }
+        var code = ExitCode.Ok;
+        var isFirst = true;
+        foreach (var asked in AskEach(agent, await NodesAsync(agent, cancellationToken), path, json, cancellationToken))
+        {
+            if (await asked.Answer is (var body, var answer, null))
+            {
+                await ShowAsync(common, parsed, Selected(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{remark}{asked.Node}:\n",
+                    cancellationToken);
+                code = Math.Max(code, exitCode?.Invoke(answer!) ?? ExitCode.Ok);
+            }
+            else
+            {
+                code = ExitCode.Unreachable;
+                await ShowSilenceAsync(common, parsed, asked.Node, (await asked.Answer).Fault!, cancellationToken);
+            }
+            isFirst = false;
+        }
+        return code;
+
+        byte[] Selected(byte[] body, ref T answer)
+        {
+            if (select is null)
+                return body;
+            answer = select(answer);
+            return [.. JsonSerializer.SerializeToUtf8Bytes(answer, json), (byte)'\n'];
+        }
+    }
+
+    /// <summary>The cluster's nodes whose agents are to answer: those that have not left, or stopped in good order.</summary>
+    public static async Task<NodeName[]> NodesAsync(AgentClient agent, CancellationToken cancellationToken)
+    {
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
+        return NodesOf(members);
+    }
+
+    /// <inheritdoc cref="NodesAsync"/>
+    public static NodeName[] NodesOf(MembersAnswer members) =>
+        [.. members.Members.Where(m => !m.IsFormer && m.State is not ("down" or "removed")).Select(m => m.Node).Append(members.Node).Distinct().Order()];
+
+    /// <summary>Names a node that did not answer, among the answers of the others.</summary>
+    public static async Task ShowSilenceAsync(
+        CommonOptions common, ParseResult parsed, NodeName node, string fault, CancellationToken cancellationToken)
+    {
+        ProgressLine.End();
+        if (common.IsJson(parsed))
+        {
+            await using var stdout = new AnswerStream();
+            var line = JsonSerializer.SerializeToUtf8Bytes(new SilentNode(node, fault), AdminJson.Default.SilentNode);
+            await stdout.WriteAsync((byte[])[.. line, (byte)'\n'], cancellationToken);
+        }
+        await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {fault}");
+    }
+
+    /// <summary>Asks several nodes at once. A node that does not answer has a fault in the place of its answer.</summary>
+    public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] AskEach<T>(
+        AgentClient agent, IEnumerable<NodeName> nodes, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
+    {
+        return StartEach(nodes, AskOneAsync, cancellationToken);
+
+        async Task<(byte[]? Body, T? Answer, string? Fault)> AskOneAsync(NodeName node)
+        {
+            try
+            {
+                var (body, answer) = await agent.GetAsync(AgentClient.On(node, path), json, cancellationToken);
+                return (body, answer, null);
+            }
+            catch (CommandException e)
+            {
+                return (null, default, e.Message);
+            }
+        }
+    }
+
+    /// <summary>Runs a request for each node, <see cref="MaxParallelRequests"/> at a time. The results are in the order of the nodes.</summary>
+    public static Task<T[]> ForEachAsync<T>(IEnumerable<NodeName> nodes, Func<NodeName, Task<T>> request, CancellationToken cancellationToken) =>
+        Task.WhenAll(StartEach(nodes, request, cancellationToken).Select(started => started.Answer));
+
+    private static (NodeName Node, Task<T> Answer)[] StartEach<T>(
+        IEnumerable<NodeName> nodes, Func<NodeName, Task<T>> request, CancellationToken cancellationToken)
+    {
+        var slots = new SemaphoreSlim(MaxParallelRequests);
+        return [.. nodes.Select(node => (node, RunAsync(node)))];
+
+        async Task<T> RunAsync(NodeName node)
+        {
+            await slots.WaitAsync(cancellationToken);
+            try
+            {
+                return await request(node);
+            }
+            finally
+            {
+                slots.Release();
+            }
+        }
+    }
+
+    private static async Task ShowAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T answer, Action<T, TextWriter> write,
+        string? heading, CancellationToken cancellationToken)
+    {
+        if (common.IsJson(parsed))
+        {
+            await using var stdout = new AnswerStream();
+            await stdout.WriteAsync(body, cancellationToken);
+            return;
+        }
+        await using var output = AnswerStream.Buffered();
+        output.Write(heading);
+        write(answer, output);
+    }
+}

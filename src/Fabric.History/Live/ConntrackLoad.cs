@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Entities;
+using Fabric.Linux;
+using Fabric.Messages;
+using Fabric.Ovs.Unixctl;
+
+namespace Fabric.History;
+
+/// <summary>How many connections a node tracks, against each limit that holds. When one is reached, no new connection begins there.</summary>
+/// <param name="Limits">Empty if nobody could be asked.</param>
+public sealed record ConntrackLoad(string DatapathType, ImmutableArray<ConntrackLimit> Limits)
+{
+    /// <summary>From this share on it is worth a word.</summary>
+    private const double Warned = 0.9;
+
+    private const string Tracked = "net/netfilter/nf_conntrack_count";
+    private const string Most = "net/netfilter/nf_conntrack_max";
+
+    /// <summary>The limit that is reached first.</summary>
+    private ConntrackLimit? Closest => Limits.IsEmpty ? null : Limits.MaxBy(ShareOf);
+
+    /// <summary>How much of that limit is used; 1 if it is reached.</summary>
+    public double Share => Closest is { } closest ? ShareOf(closest) : 0;
+
+    public bool IsFull => Share >= 1;
+
+    /// <summary>What is wrong and what to do about it; null while there is room. It stays the same while connections come and go.</summary>
+    public string? Fault
+    {
+        get
+        {
+            if (Closest is not { } limit || Share < Warned)
+                return null;
+            var where = limit.Zone is { } zone ? $" in zone {zone}" : "";
+            return (IsFull
+                ? $"the conntrack table is full: it has reached its limit of {limit.Most} connections{where}, so new connections fail, probes included"
+                : $"the conntrack table is nearly full: it is above 90% of its limit of {limit.Most} connections{where}, at which new connections fail")
+                + $"; raise the limit ({RemedyFor(limit)})";
+        }
+    }
+
+    /// <summary>Asks Open vSwitch and, for the kernel's datapath, the kernel.</summary>
+    /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+    /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
+    public static async Task<ConntrackLoad> ReadAsync(NodeState state, string runDirectory, Sysctl settings, CancellationToken cancellationToken)
+    {
+        if (state.Bridge.Configured is not { } bridge)
+            return new ConntrackLoad("", []);
+        int[] services = state.ProxyScope == ServiceScope.Off ? [] : [NodeNetworks.ServiceZone];
+        int[] zones = [.. state.Networks.Values.Select(n => n.ConntrackZone).Append(bridge.ConntrackZone).Concat(services).Distinct().Order()];
+        var limits = await ConntrackLimits.ReadAsync(UnixctlClient.Find(runDirectory), bridge.DatapathType, zones, cancellationToken);
+        return new ConntrackLoad(bridge.DatapathType, limits.Any(l => l.Zone is null) || OfKernel(settings) is not { } all ? limits : limits.Insert(0, all));
+    }
+
+    /// <summary>How many connections the kernel tracks, the host's own too; null if it tracks none.</summary>
+    public static long? TrackedByKernel(Sysctl settings) => Number(settings, Tracked);
+
+    private static ConntrackLimit? OfKernel(Sysctl settings) =>
+        TrackedByKernel(settings) is { } tracked && Number(settings, Most) is > 0 and var most ? new ConntrackLimit(null, tracked, most) : null;
+
+    private static long? Number(Sysctl settings, string name) =>
+        settings.Exists(name) && long.TryParse(settings.Read(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private string RemedyFor(ConntrackLimit limit) => limit.Zone is { } zone
+        ? $"ovs-appctl dpctl/ct-set-limits {DatapathType}@ovs-{DatapathType} zone={zone},limit=N"
+        : DatapathType == "netdev" ? "ovs-appctl dpctl/ct-set-maxconns N" : "sysctl net.netfilter.nf_conntrack_max=N";
+
+    private static double ShareOf(ConntrackLimit limit) => limit.Most == 0 ? 1 : (double)limit.Tracked / limit.Most;
+}

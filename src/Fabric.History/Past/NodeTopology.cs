@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Entities;
+
+namespace Fabric.History;
+
+/// <summary>
+/// A node's state without its flows, address pools and port numbers: pods with their addresses, policies, tunnels and networks. It reads only the events that
+/// a moment needs and caches them, so it suits repeated questions about all nodes of a cluster.
+/// </summary>
+/// <remarks>Any thread.</remarks>
+public sealed class NodeTopology
+{
+    private readonly NodeHistory _history;
+    private readonly SharedTunnels _tunnels;
+    private readonly ImmutableArray<SnapshotInterval> _intervals;
+
+    private NodeTopology(NodeHistory history, SharedTunnels tunnels, ImmutableArray<SnapshotInterval> intervals)
+    {
+        (_history, _tunnels, _intervals) = (history, tunnels, intervals);
+        Seconds = [.. intervals.SelectMany(interval => interval.Seconds).OrderBy(second => second.End)];
+    }
+
+    /// <summary>The seconds with events, oldest first. One second may have several entries.</summary>
+    public ImmutableArray<JournalSecond> Seconds { get; }
+
+    /// <summary>Indexes a journal in one pass over its events' headers.</summary>
+    /// <param name="earlier">The same node when its journal was shorter. Only the events since its last snapshot are scanned again.</param>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public static async Task<NodeTopology> ReadAsync(NodeHistory history, SharedTunnels tunnels, NodeTopology? earlier, CancellationToken cancellationToken)
+    {
+        var (last, shorter) = (history.Horizon.LastOrdering, earlier?._intervals[^1]);
+        var intervals = earlier?._intervals[..^1].ToList() ?? [];
+        for (long? next = shorter?.Start ?? 0; next is { } start; shorter = null)
+        {
+            next = await history.FindSnapshotAsync(start + 1, cancellationToken) is { } snapshot && snapshot <= last ? snapshot : null;
+            intervals.Add(await SnapshotInterval.ScanAsync(history, start, next ?? last, shorter, cancellationToken));
+        }
+        return new NodeTopology(history, tunnels, [.. intervals]);
+    }
+
+    /// <param name="through">The last event that counts.</param>
+    /// <returns>Null if the journal's retention has dropped events that it needs.</returns>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public async Task<NodeState?> AtAsync(long through, CancellationToken cancellationToken) =>
+        _intervals.Last(interval => interval.Start <= through) is var found && found.Start >= _history.Horizon.DroppedThrough
+            ? await found.AtAsync(_history, _tunnels, through, cancellationToken)
+            : null;
+}
+
+/// <summary>The events of one second by the hybrid clock.</summary>
+/// <param name="End">In seconds since 1970. An event at just this time is one of the second's, as it is of the state then.</param>
+/// <param name="FirstOrdering">The lowest one of these events. Clock readings may be slightly out of order.</param>
+public readonly record struct JournalSecond(long End, int Events, long FirstOrdering);

@@ -1,0 +1,37 @@
+using System.Collections.Frozen;
+using Fabric.Actors;
+
+namespace Fabric.Remoting;
+
+/// <summary>What is known here of agents without a seat, and of this one if it has none. Any thread may read it.</summary>
+internal sealed class ClientObservations(ChangeSignal changed)
+{
+    private volatile FrozenSet<string> _present = FrozenSet<string>.Empty;
+    private volatile bool _isAttended;
+
+    /// <summary>The nodes whose agents are connected to any member; known to control members only.</summary>
+    public FrozenSet<string> Present
+    {
+        get => _present;
+        set
+        {
+            if (_present.SetEquals(value))
+                return;
+            _present = value;
+            changed.Raise();
+        }
+    }
+
+    /// <summary>Whether this agent has no seat and is connected to a member.</summary>
+    public bool IsAttended
+    {
+        get => _isAttended;
+        set
+        {
+            if (_isAttended == value)
+                return;
+            _isAttended = value;
+            changed.Raise();
+        }
+    }
+}

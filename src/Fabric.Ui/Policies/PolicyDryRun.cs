@@ -1,0 +1,32 @@
+using Fabric.Cli;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
+using Fabric.Messages;
+using Fabric.Policy;
+using Fabric.Ui.Journals;
+
+namespace Fabric.Ui.Policies;
+
+/// <summary>Says which connections policies would cut if they were applied.</summary>
+internal interface IPolicyDryRun
+{
+    /// <param name="ns">The namespace of policies that name none.</param>
+    /// <exception cref="CommandException">Nobody can say it, or something is wrong with the policies.</exception>
+    Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken);
+}
+
+/// <summary>Asks the agent, as <c>fabric policy test</c> does.</summary>
+internal sealed class PolicyDryRun(JournalSource journals) : IPolicyDryRun
+{
+    public async Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
+    {
+        if (journals.AdminSocket is not { } socket)
+        {
+            throw new CommandException(ExitCode.Unreachable, "The file is valid. A dry run needs agents, and this web UI shows journals "
+                + "without one: open it on a node, or run fabric policy test there.");
+        }
+        using var agent = new AgentClient(socket);
+        return (await PolicyTestQuestion.AskAsync(agent, policies, [], ns, cancellationToken)).Answer;
+    }
+}

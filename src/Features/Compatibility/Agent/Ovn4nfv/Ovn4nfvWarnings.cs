@@ -1,0 +1,51 @@
+using System.Security.Cryptography;
+using System.Text;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <summary>Warnings to the users of ovn4nfv's objects, as Events on the object. Used on one loop.</summary>
+/// <param name="node">The node that the Events name as their source.</param>
+public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time)
+{
+    private const string Component = "fabric-node";
+
+    /// <summary>The API's limit for an Event's note.</summary>
+    private const int MaxCharacters = 1024;
+
+    // The last reason and message by uid.
+    private readonly Dictionary<string, string> _told = new(StringComparer.Ordinal);
+
+    /// <summary>Says it, unless it was the last thing that was said of the object.</summary>
+    /// <exception cref="KubernetesException">It could not be said.</exception>
+    public async Task WriteAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(stored);
+        ArgumentNullException.ThrowIfNull(message);
+        var uid = stored.Metadata.Uid!;
+        var text = $"{reason}: {message}";
+        if (_told.GetValueOrDefault(uid) == text)
+            return;
+        // The next writer of the same finds the same name, and says nothing twice.
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{uid}/{text}")).AsSpan(0, 8));
+        var (now, name) = (time.GetUtcNow(), stored.Metadata.Name!);
+        var note = new EventObject(
+            new ObjectMeta($"{(name.Length <= 200 ? name : name[..200].TrimEnd('.', '-'))}.{hash}", stored.Metadata.Namespace),
+            new InvolvedObject(kind.Resource.ApiVersion, kind.Resource.Kind, name, stored.Metadata.Namespace, uid),
+            reason, message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…", "Warning",
+            new EventSource(Component, node.Value), now, now, 1, $"fabric.cni.dev/{Component}", node.Value);
+        try
+        {
+            await api.CreateAsync(EventObject.Resource, note, cancellationToken);
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
+        {
+            // An earlier writer has said it.
+        }
+        _told[uid] = text;
+    }
+
+    /// <summary>Called when nothing is wrong with the object any more: the same trouble is news the next time.</summary>
+    public void Forget(Ovn4nfvObject stored) => _told.Remove(stored.Metadata.Uid!);
+}

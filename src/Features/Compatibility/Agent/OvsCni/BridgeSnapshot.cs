@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using Fabric.Ovs.Ovsdb.OpenVSwitch;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <summary>Bridges, ports and mirrors as a database has them, with names instead of references.</summary>
+internal static class BridgeSnapshot
+{
+    public static ImmutableSortedDictionary<string, UserBridge> Of(OpenVSwitchView view)
+    {
+        var devices = view.Interfaces.Values.ToDictionary(i => i.Uuid, i => i.Name);
+        var ports = view.Ports.Values.ToDictionary(p => p.Uuid, p => p.Name);
+        return view.Bridges.ToImmutableSortedDictionary(b => b.Key, b => new UserBridge(
+            b.Key, b.Value.DatapathType == "netdev", [.. view.PortsOf(b.Key).SelectMany(p => p.Interfaces).Select(i => devices[i])])
+        {
+            Ports = [.. view.PortsOf(b.Key).Select(p => new PortOnBridge(p.Name, p.Uuid, p.Vlans, p.ExternalIds, FaultOf(view, p.Name)))],
+            Mirrors = [.. PortMirrors.Of(view, b.Value).Select(m => new MirrorOnBridge(m.Name, Names(m.Sources), Names(m.Destinations),
+                m.Output is { } output ? NameOf(output) : null))],
+        }, StringComparer.Ordinal);
+
+        string NameOf(Guid port) => ports.GetValueOrDefault(port, "another port");
+
+        ImmutableSortedSet<string> Names(ImmutableArray<Guid> uuids) => [.. uuids.Select(NameOf)];
+    }
+
+    /// <summary>What is wrong with a port's device; null if nothing is known to be.</summary>
+    public static string? FaultOf(OpenVSwitchView view, string port) => view.Interfaces.GetValueOrDefault(port) switch
+    {
+        { Error: { Length: > 0 } error } => error,
+        { HasVanished: true } => "its device is gone",
+        _ => null,
+    };
+}

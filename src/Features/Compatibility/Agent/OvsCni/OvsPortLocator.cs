@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <summary>Finds where a configuration of ovs-cni wants a pod's port: the bridge, and the virtual function for hardware offload.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
+{
+    public async Task<(OvsPlace? Place, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        var ovs = request.Configuration.Ovs!;
+        FunctionLookup.Found? function = null;
+        if (ovs.DeviceId.Length > 0)
+        {
+            var (found, refusal) = await FindFunctionAsync(request, cancellationToken);
+            if (found is null)
+                return (null, refusal);
+            function = found;
+        }
+        try
+        {
+            var there = await bridges.ReadAsync(ovs.Database, cancellationToken);
+            var name = ovs.Bridge.Length > 0 ? ovs.Bridge : function!.Uplinks.Select(u => BridgeOf(u, there)).OfType<string>().FirstOrDefault();
+            if (name is null)
+            {
+                return (null, CniErrors.InvalidConfiguration("bridge", null,
+                    $"the bridge for {ovs.DeviceId}, because none has its NIC's device {string.Join(" or ", function!.Uplinks)} as a port",
+                    request.Correlation));
+            }
+            var own = settings().Bridge;
+            if (there.TryGetValue(name, out var bridge) && name != own)
+            {
+                return (new OvsPlace(ovs.ToPort(name, bridge.IsUserspace, function?.Function), function?.Representor), null);
+            }
+            var others = string.Join(", ", there.Keys.Where(b => b != own));
+            return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
+                name == own
+                    ? "a bridge of your own: Fabric's flows alone forward on this one. A configuration of type fabric-cni attaches to it"
+                    : "a bridge that exists, because Fabric does not create it: "
+                        + (others.Length > 0 ? $"Open vSwitch has {others}" : "Open vSwitch has none; ovs-vsctl add-br creates one"),
+                request.Correlation));
+        }
+        catch (SwitchException e)
+        {
+            return (null, CniErrors.TryAgainLater(e.Message, request.Correlation));
+        }
+    }
+
+    private async Task<(FunctionLookup.Found? Found, CniError? Error)> FindFunctionAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        var address = request.Configuration.Ovs!.DeviceId;
+        foreach (var (attachment, port) in fold.State.Ports)
+        {
+            if (port.Request!.UserBridge is not { Function: { } held } place || held.Address != address)
+                continue;
+            // A repeated ADD: the function is in the pod, where it can't be looked at from here.
+            return attachment == request.Attachment
+                ? (new FunctionLookup.Found(held, port.Request.HostInterface, [place.Bridge]), null) // A bridge has a port of its own name.
+                : (null, CniErrors.TryAgainLater($"deviceID {address} is still attached to {attachment}", request.Correlation));
+        }
+        try
+        {
+            return await kernel.FindFunctionAsync(address, cancellationToken) switch
+            {
+                FunctionLookup.Found found => (found, null),
+                FunctionLookup.Unfit unfit => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", unfit.Rule, request.Correlation)),
+                FunctionLookup.Away away => (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {away.Reason}", request.Correlation)),
+                var other => throw new InvariantBrokenException($"unexpected {other}"),
+            };
+        }
+        catch (KernelException e)
+        {
+            return (null, CniErrors.InputOutput($"looking for deviceID {address}", e.Message, request.Correlation));
+        }
+    }
+
+    private static string? BridgeOf(string uplink, ImmutableSortedDictionary<string, UserBridge> there) =>
+        there.Values.FirstOrDefault(b => b.Devices.Contains(uplink))?.Name;
+}
+
+/// <summary>A port's place.</summary>
+/// <param name="Representor">The host's device that becomes the port; null: that of a veth pair which is to be made.</param>
+internal sealed record OvsPlace(UserBridgePort Port, InterfaceName? Representor);

@@ -1,0 +1,93 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Where the flows of a policy's rule stand, and what becomes of a packet that the rule decides.</summary>
+/// <param name="Priority">That of the flows for the rule's conditions.</param>
+/// <param name="Decision">The priority of the flow for packets that meet all of them.</param>
+/// <param name="Clauses">
+/// How many conditions a packet must meet: the selected pod, the other side and the port if the rule names any, and a NetworkPolicy's rule's round. A rule
+/// for everybody has one, and the flow for that decides.
+/// </param>
+public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort Decision, int Clauses, ActionList Verdict)
+{
+    /// <summary>
+    /// So many NetworkPolicies' rules share a priority, and at most so many conjunctions a flow. Open vSwitch takes 4,000; but whenever one is added,
+    /// the journal gets the flow's whole text.
+    /// </summary>
+    public const int RulesOfOnePriority = 256;
+
+    private const int Priorities = 59_000;
+
+    internal static RulePosition Of(PolicyRule rule, RuleOrders orders)
+    {
+        var (table, clauses) = (TableOf(rule.Direction, rule.Tier), 1 + (rule.Peers is null ? 0 : 1) + (rule.Ports is null ? 0 : 1));
+        if (rule.Tier == PolicyTier.NetworkPolicy)
+        {
+            return rule.IsForAll
+                ? new RulePosition(table, FlowPriority.Policy.AllOfSubject, FlowPriority.Policy.AllOfSubject, clauses, VerdictOf(rule))
+                : new RulePosition(table, (ushort)(FlowPriority.Policy.FirstRule + rule.Id / RulesOfOnePriority % Priorities), FlowPriority.Policy.Decision,
+                    clauses + 1, VerdictOf(rule));
+        }
+        // One rule of a ClusterNetworkPolicy becomes two if it has numbers and names of ports. They may allow the same packet.
+        var priority = (ushort)(FlowPriority.Policy.FirstOrder - 2 * orders.RankOf(rule.Order) - (rule.IsForAll || rule.HasPortsOfPods ? 1 : 0));
+        return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
+    }
+
+    /// <summary>The table of a direction's tier.</summary>
+    internal static PipelineTable TableOf(PolicyDirection direction, PolicyTier tier) => (direction, tier) switch
+    {
+        (PolicyDirection.Egress, PolicyTier.Admin) => PipelineTable.EgressAdmin,
+        (PolicyDirection.Egress, PolicyTier.NetworkPolicy) => PipelineTable.EgressPolicy,
+        (PolicyDirection.Egress, _) => PipelineTable.EgressDefault,
+        (_, PolicyTier.Admin) => PipelineTable.IngressAdmin,
+        (_, PolicyTier.NetworkPolicy) => PipelineTable.IngressPolicy,
+        _ => PipelineTable.IngressDefault,
+    };
+
+    /// <summary>The table behind a direction's three.</summary>
+    internal static PipelineTable After(PolicyDirection direction) =>
+        direction == PolicyDirection.Egress ? PipelineTable.Forward : PipelineTable.Commit;
+
+    private static ActionList VerdictOf(PolicyRule rule) => rule.Action switch
+    {
+        PolicyAction.Accept =>
+        [
+            FlowAction.Load(rule.Direction == PolicyDirection.Egress ? RegisterLayout.EgressRule : RegisterLayout.IngressRule, rule.Id),
+            Goto(After(rule.Direction)),
+        ],
+        PolicyAction.Pass => [Goto(rule.Tier switch
+        {
+            PolicyTier.Admin => TableOf(rule.Direction, PolicyTier.NetworkPolicy),
+            PolicyTier.NetworkPolicy => TableOf(rule.Direction, PolicyTier.Baseline),
+            _ => After(rule.Direction),
+        })],
+        _ => PolicyFlows.DropAnd(rule.LogsDrops),
+    };
+}
+
+/// <summary>Ranks the orders of ClusterNetworkPolicies' rules, so that each gets OpenFlow priorities of its own.</summary>
+internal sealed class RuleOrders
+{
+    private const int Most = 29_900;
+
+    // Null: each order is its own rank.
+    private readonly int[]? _orders;
+
+    private RuleOrders(int[]? orders) => _orders = orders;
+
+    /// <summary>
+    /// Small orders are ranks already, so a new one moves no other rule. Larger ones are counted; then the last priorities may be shared, if there are
+    /// more than 29,900 of them.
+    /// </summary>
+    internal static RuleOrders Of(IEnumerable<PolicyRule> rules)
+    {
+        int[] orders = [.. rules.Where(r => r.Tier != PolicyTier.NetworkPolicy).Select(r => r.Order).Distinct().Order()];
+        return new RuleOrders(orders is [] || orders[0] >= 0 && orders[^1] < Most ? null : orders);
+    }
+
+    internal int RankOf(int order) => _orders is null ? order : Math.Min(Array.BinarySearch(_orders, order), Most - 1);
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>What policies say of some pods' connections to some Services with endpoints outside of the pods' addresses.</summary>
+/// <param name="Number">From 0, within a state.</param>
+/// <param name="Outcome">Anything but <see cref="PolicyOutcome.NotSelected"/>, which needs no flow.</param>
+/// <param name="Rule">The rule that decides; 0: none.</param>
+/// <param name="Pods">By <see cref="PodPolicies.Key"/>.</param>
+internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Rule, ImmutableArray<PolicyPeer> Services, ImmutableArray<string> Pods)
+{
+    /// <summary>Whether to log what the rule denies.</summary>
+    public bool LogsDrops { get; init; }
+
+    /// <summary>Everything that policies say of such Services.</summary>
+    /// <remarks>
+    /// Pods with the same rules are judged once. Services of which the same is said to all pods stand together, so that there are few rulings as a rule: with
+    /// one for each pair, flows would grow with the product.
+    /// </remarks>
+    /// <param name="node">The node's own addresses.</param>
+    internal static ImmutableArray<ServiceVerdict> Of(PolicyState state, ImmutableArray<IpAddress> node)
+    {
+        var services = ServiceEvaluator.ServicesIn(state).ToArray();
+        if (services.Length == 0)
+            return [];
+        var evaluator = new ServiceEvaluator(new PolicyEvaluator(state), node);
+        var egress = state.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).Select(r => r.Id).ToHashSet();
+        var alike = state.Pods.Values.Where(p => p is { Network: null, IsClosed: false })
+            .GroupBy(p => $"{p.IsEgressIsolated} {string.Join(' ', p.Rules.Where(r => egress.Contains(r.Rule)).Select(r => $"{r.Rule}/{r.Port}"))}").ToArray();
+        var rulings = ImmutableArray.CreateBuilder<ServiceVerdict>();
+        foreach (var together in services.Select(s => (Service: s, Said: alike.Select(pods => evaluator.Decide(pods.First(), s)).ToArray()))
+            .GroupBy(s => string.Join(' ', s.Said.Select(said => $"{(int)said.Outcome}/{said.Rule?.Id}"))))
+        {
+            var said = together.First().Said;
+            foreach (var same in alike.Index().GroupBy(pods => (said[pods.Index].Outcome, Rule: said[pods.Index].Rule?.Id ?? 0), pods => pods.Item))
+            {
+                if (same.Key.Outcome != PolicyOutcome.NotSelected)
+                {
+                    rulings.Add(new ServiceVerdict(rulings.Count, same.Key.Outcome, same.Key.Rule, [.. together.Select(s => s.Service)],
+                        [.. same.SelectMany(pods => pods).Select(p => p.Key)])
+                    {
+                        LogsDrops = state.Rules.GetValueOrDefault(same.Key.Rule)?.LogsDrops == true,
+                    });
+                }
+            }
+        }
+        return rulings.ToImmutable();
+    }
+}

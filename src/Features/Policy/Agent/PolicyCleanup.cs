@@ -1,0 +1,16 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
+using Fabric.Datapath.Reconcile;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>In place of <see cref="PolicyFollower"/> where no policies are followed: pods that an earlier agent isolated are free again.</summary>
+internal sealed class PolicyCleanup(NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time) : IAgentPart
+{
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await PolicyFollower.ForgetAsync(options.NodeName, fold, host, time, cancellationToken);
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+}

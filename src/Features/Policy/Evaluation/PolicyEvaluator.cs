@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Policy;
+
+/// <summary>Decides as the flows do, but from the rules themselves: so it can say which rule decided, and which nearly did.</summary>
+/// <remarks>
+/// It judges connections between a pod and anybody but the pod's own node, which policies never keep away. For use by one thread at a time.
+/// </remarks>
+public sealed class PolicyEvaluator(PolicyState state)
+{
+    private const int MaxClosest = 3;
+
+    private readonly Dictionary<string, PeerIndex> _sets = [];
+
+    public PolicyState State => state;
+
+    /// <returns>What is said at the end that the pod is; <see cref="PolicyOutcome.NotSelected"/> if no policy selects it.</returns>
+    public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
+    {
+        var (outcome, rule) = Decide(pod, direction, connection);
+        var verdict = new PolicyVerdict(pod, direction, connection, outcome, rule, []);
+        return outcome != PolicyOutcome.NoRule ? verdict : verdict with
+        {
+            Closest = Closest(RulesOf(pod, direction), connection),
+            Isolating = (direction == PolicyDirection.Ingress ? pod.IngressPolicies : pod.EgressPolicies) ?? [],
+        };
+    }
+
+    /// <summary>The outcome alone, with the rule that decides; null: none does.</summary>
+    internal (PolicyOutcome Outcome, PolicyRule? Rule) Decide(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
+    {
+        if (pod.IsClosed)
+            return (PolicyOutcome.Closed, null);
+        var rules = RulesOf(pod, direction);
+        if (First(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)
+            return (OutcomeOf(admin), admin);
+        if (direction == PolicyDirection.Ingress ? pod.IsIngressIsolated : pod.IsEgressIsolated)
+            return First(rules, PolicyTier.NetworkPolicy, connection) is { } accepting ? (PolicyOutcome.Accepted, accepting) : (PolicyOutcome.NoRule, null);
+        return First(rules, PolicyTier.Baseline, connection) is { Action: not PolicyAction.Pass } last
+            ? (OutcomeOf(last), last)
+            : (PolicyOutcome.NotSelected, null);
+    }
+
+    private static PolicyOutcome OutcomeOf(PolicyRule rule) => rule.Action == PolicyAction.Deny ? PolicyOutcome.Denied : PolicyOutcome.Accepted;
+
+    private ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> RulesOf(PodPolicies pod, PolicyDirection direction) =>
+    [
+        .. from applied in pod.Rules
+           let rule = state.Rules.GetValueOrDefault(applied.Rule)
+           where rule is not null && rule.Direction == direction
+           orderby PlaceOf(rule, applied)
+           select (rule, applied),
+    ];
+
+    /// <summary>In which order the flows ask the rules of a tier: the first one that matches decides, and counts the packet.</summary>
+    private static (int Order, int Within, uint Id) PlaceOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
+        ? (0, !rule.IsForAll ? 2 : applied.Port is null ? 1 : 0, rule.Id)
+        : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
+
+    private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
+        rules.FirstOrDefault(r => r.Rule.Tier == tier && HasPort(r.Rule, r.Applied, connection) && HasPeer(r.Rule, connection, anyPort: false)).Rule;
+
+    private static bool HasPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
+        applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
+        {
+            // An egress rule's named ports are with its peers.
+            { HasPortsOfPods: true, Direction: PolicyDirection.Ingress } => applied.Port is not null,
+            { Ports: { } ports } => ports.Any(p => p.Contains(connection.Protocol, connection.Port)),
+            _ => true,
+        };
+
+    private bool HasPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
+    {
+        if (rule.Peers is not { } names)
+            return true;
+        var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;
+        return names.Any(name => Set(name).Contains(other, anyPort ? null : connection));
+    }
+
+    private PeerIndex Set(string name)
+    {
+        if (!_sets.TryGetValue(name, out var index))
+            _sets[name] = index = new PeerIndex(state.Sets.GetValueOrDefault(name, []));
+        return index;
+    }
+
+    /// <summary>The rules that would allow the connection if one thing were different: first the port, then the peer.</summary>
+    private ImmutableArray<NearRule> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
+    [
+        .. (from r in rules
+            where r.Rule.Tier == PolicyTier.NetworkPolicy && r.Rule.Peers is not []
+            let hasPeer = HasPeer(r.Rule, connection, anyPort: true)
+            where hasPeer || (HasPort(r.Rule, r.Applied, connection) && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
+            orderby hasPeer descending
+            select new NearRule(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers), PortsIn(r.Rule, r.Applied)))
+            .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsOtherPort)).Take(MaxClosest),
+    ];
+
+    private static string PortsIn(PolicyRule rule, AppliedRule applied) =>
+        PolicyWords.Ports(rule.Ports, rule.HasPortsOfPods, applied.Port is { } port ? [port] : []);
+
+    /// <summary>A set in which single addresses are found at once, however many pods there are.</summary>
+    private sealed class PeerIndex
+    {
+        private readonly ILookup<IpAddress, PortRange?> _single;
+        private readonly ImmutableArray<PolicyPeer> _blocks;
+
+        public PeerIndex(ImmutableSortedSet<PolicyPeer> set)
+        {
+            _single = set.Where(IsSingle).ToLookup(p => p.Block.Network, p => p.Port);
+            _blocks = [.. set.Where(p => !IsSingle(p))];
+        }
+
+        /// <param name="connection">Whose port the peer must have, if the set names ports; null: it need not.</param>
+        public bool Contains(IpAddress address, ConnectionTuple? connection) =>
+            _single[address].Any(port => Has(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && Has(p.Port, connection));
+
+        private static bool Has(PortRange? port, ConnectionTuple? connection) =>
+            port is null || connection is not { } c || port.Value.Contains(c.Protocol, c.Port);
+
+        private static bool IsSingle(PolicyPeer peer) => peer.Block.PrefixLength == peer.Block.Network.Width;
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Policy;
+
+/// <summary>What policies say about a connection at one of its ends.</summary>
+/// <param name="Pod">The pod whose policies were asked.</param>
+/// <param name="Direction">Whether the connection begins at the pod (egress) or ends there.</param>
+/// <param name="Rule">The rule that decided; null if none did.</param>
+/// <param name="Closest">If no rule allows the connection: those that nearly do, the closest first.</param>
+public sealed record PolicyVerdict(
+    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearRule> Closest)
+{
+    public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
+
+    /// <summary>The NetworkPolicies that isolate the pod in this direction, those without a rule too.</summary>
+    public ImmutableArray<PolicyRef> Isolating { get; init; } = [];
+
+    /// <summary>What the pod asked for, if that is a Service which leads to the <see cref="Connection"/>'s target; else null.</summary>
+    public ConnectionTuple? Service { get; init; }
+
+    /// <summary>Who decided, in words that go on from "dropped: ".</summary>
+    public string Reason => Service is { } service
+        ? $"{Decision}; the Service at {service.Target} port {service.Port} forwards to {Connection.Target} port {Connection.Port}"
+        : Decision;
+
+    private string Decision => Outcome switch
+    {
+        PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {Names.Of(Direction)}",
+        PolicyOutcome.Accepted => $"allowed by {Rule}",
+        PolicyOutcome.Denied => $"denied by {Rule}",
+        PolicyOutcome.Closed => Direction == PolicyDirection.Ingress
+            ? $"pod {Pod.Key} is closed, because the policies that select it are not known yet: only its own node reaches it"
+            : $"pod {Pod.Key} is closed, because the policies that select it are not known yet: its egress traffic is dropped",
+        _ => Isolating.IsEmpty
+            ? $"NetworkPolicies isolate pod {Pod.Key} for {Names.Of(Direction)}, and have no rule for it"
+            : $"no rule of {List(Isolating)} allows it",
+    };
+
+    /// <summary>What to change so that the connection is allowed; null if it is.</summary>
+    public string? Remedy
+    {
+        get
+        {
+            var (from, to) = Direction == PolicyDirection.Ingress ? ($"from {Connection.Source}", "") : ("", $"to {Connection.Target}");
+            return Outcome switch
+            {
+                PolicyOutcome.Denied => $"change {Rule}, or put a rule that accepts {Connection.Service} {from}{to} before it",
+                PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
+                PolicyOutcome.NoRule when Closest is [{ IsOtherPort: true } near, ..] => $"add {Connection.Service} to the ports of {near.Rule}",
+                PolicyOutcome.NoRule when Closest is [var near, ..] => Direction == PolicyDirection.Ingress
+                    ? $"give the client what {near.Rule} asks for ({near.Peers}), or add the client there"
+                    : $"give the server what {near.Rule} asks for ({near.Peers}), or add the server there",
+                PolicyOutcome.NoRule =>
+                    $"add a rule for {Connection.Service} {from}{to} to a NetworkPolicy that selects pod {Pod.Key} for {Names.Of(Direction)}",
+                _ => null,
+            };
+        }
+    }
+
+    private static string List(ImmutableArray<PolicyRef> policies) => policies is [var only]
+        ? only.ToString()
+        : $"{string.Join(", ", policies[..^1])} and {policies[^1]}";
+}
+
+/// <summary>How policies decide.</summary>
+public enum PolicyOutcome
+{
+    /// <summary>No policy says anything about it, so it is allowed.</summary>
+    NotSelected,
+
+    /// <summary>A rule allows it.</summary>
+    Accepted,
+
+    /// <summary>A rule denies it.</summary>
+    Denied,
+
+    /// <summary>NetworkPolicies isolate the pod, and none of their rules allows it.</summary>
+    NoRule,
+
+    /// <summary>What selects the pod is not known yet.</summary>
+    Closed,
+}
+
+/// <summary>A rule that allows nearly the connection in question.</summary>
+/// <param name="IsOtherPort">True: it allows this peer, but another port. False: it allows this port, but other peers.</param>
+/// <param name="Peers">Whom it allows, in words.</param>
+/// <param name="Ports">Which ports it allows, in words.</param>
+public sealed record NearRule(PolicyRule Rule, bool IsOtherPort, string Peers, string Ports)
+{
+    public override string ToString() => IsOtherPort ? $"{Rule} allows {Peers}, but only on {Ports}" : $"{Rule} allows {Ports}, but only {Peers}";
+}

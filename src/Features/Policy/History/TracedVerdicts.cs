@@ -1,0 +1,28 @@
+using Fabric.Entities;
+using Fabric.History;
+
+namespace Fabric.Policy;
+
+/// <summary>What policies say about the ends of a traced connection.</summary>
+public static class TracedVerdicts
+{
+    /// <summary>What the policies of one direction say on a node; null if that end is not there, or nothing is known about it.</summary>
+    public static PolicyVerdict? Ask(this TracedEnds ends, NodeState state, PolicyDirection direction) =>
+        (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
+        && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
+        && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
+            ? new ServiceEvaluator(new PolicyEvaluator(state.Policies), state.Bridge.Configured).Evaluate(policies, direction, ends.Connection)
+            : null;
+
+    /// <summary>Why a flow table drops the connection's packets; null if it is no table of policies, or the rules would allow them.</summary>
+    public static PolicyVerdict? Refusal(this TracedEnds ends, NodeState state, byte table) =>
+        DirectionOf(table) is { } direction && ends.Ask(state, direction) is { IsAllowed: false } verdict ? verdict : null;
+
+    /// <summary>The direction that a table judges; null if it is no table of policies.</summary>
+    public static PolicyDirection? DirectionOf(byte table) => table switch
+    {
+        > (byte)PipelineTable.EndpointDnat and < (byte)PipelineTable.Forward => PolicyDirection.Egress,
+        > (byte)PipelineTable.Forward and < (byte)PipelineTable.Commit => PolicyDirection.Ingress,
+        _ => null,
+    };
+}

@@ -1,0 +1,51 @@
+namespace Fabric.Policy;
+
+/// <summary>Gives the rules of ClusterNetworkPolicies their order within the tier.</summary>
+/// <remarks>
+/// Each priority has room for <see cref="Room"/> rules in each direction, so a new policy moves only rules of its own priority. Policies of one priority
+/// follow each other by name. Where they are more, the next begins at the priority's first place again: the API leaves it open which of them decides, and
+/// the order within each policy holds.
+/// </remarks>
+internal sealed class PriorityAllocator
+{
+    private const int Room = ClusterPolicyReader.MaxRules;
+
+    private readonly Dictionary<(PolicyTier, int), SortedList<string, NodePolicy>> _policies = [];
+
+    /// <summary>Puts one policy in the place of the other; null: there is none.</summary>
+    /// <returns>Whether the order of a rule changed that a pod may use.</returns>
+    public bool Replace(NodePolicy? old, NodePolicy? @new)
+    {
+        var hasMoved = false;
+        if (old is not null && (@new is null || KeyOf(old) != KeyOf(@new)) && _policies.TryGetValue(KeyOf(old), out var left))
+        {
+            left.Remove(old.Definition.Ref.Name);
+            if (left.Count == 0)
+                _policies.Remove(KeyOf(old));
+            hasMoved = Arrange(left.Values);
+        }
+        if (@new is null)
+            return hasMoved;
+        if (!_policies.TryGetValue(KeyOf(@new), out var equals))
+            _policies[KeyOf(@new)] = equals = new SortedList<string, NodePolicy>(StringComparer.Ordinal);
+        equals[@new.Definition.Ref.Name] = @new;
+        return hasMoved | Arrange(equals.Values);
+    }
+
+    private static (PolicyTier, int) KeyOf(NodePolicy policy) => (policy.Definition.Tier, policy.Definition.Priority);
+
+    private static bool Arrange(IList<NodePolicy> policies)
+    {
+        var (ingress, egress, hasMoved) = (0, 0, false);
+        foreach (var policy in policies)
+        {
+            ingress = ingress + policy.IngressPlaces > Room ? 0 : ingress;
+            egress = egress + policy.EgressPlaces > Room ? 0 : egress;
+            var first = policy.Definition.Priority * Room;
+            hasMoved |= policy.MoveTo(first + ingress, first + egress);
+            ingress += policy.IngressPlaces;
+            egress += policy.EgressPlaces;
+        }
+        return hasMoved;
+    }
+}

@@ -1,0 +1,24 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+
+namespace Fabric.Services.Agent;
+
+/// <summary>In place of <see cref="ServiceFollower"/> where no Services are served: says so in the journal that an earlier agent has left.</summary>
+internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time, AgentLog log)
+    : IAgentPart
+{
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        if (File.Exists(ServiceHistory.Instance.PathBeside(directory.JournalPath)))
+        {
+            await using var journal = await ServiceJournal.OpenAsync(directory, options, host, fold.Clock, time, log, cancellationToken);
+            if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)
+                log.Warn($"the journal of Services does not say that they are off: {fault}");
+        }
+        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+    }
+}

@@ -1,0 +1,18 @@
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Services;
+
+/// <summary>Makes a question about a node's port one about the Service that has it, where the node's flows lead there.</summary>
+internal static class TracedNodePort
+{
+    /// <returns>The node with the asked address and port as one more place of the Service; the same node if there is none.</returns>
+    public static PastNode Name(PastNode node, PacketQuestion question) =>
+        node.State.Services.Scope == ServiceScope.All && question is { Port: { } port, Target.Address: { } address }
+        && OwnAddresses.Of(node.State.Bridge.Configured).Contains(address)
+        && node.State.Services.Frontends.FirstOrDefault(f => (f.NodePort, f.Protocol, f.IsV6) == (port, (byte)question.Protocol, address.IsV6)) is { } frontend
+            ? node.With(node.State.With(node.State.Services.With(
+                [frontend with { Port = frontend.NodePort, Addresses = [new ServiceAddress(address, ServiceAddressKind.External)] }], [])), node.Flows)
+            : node;
+}

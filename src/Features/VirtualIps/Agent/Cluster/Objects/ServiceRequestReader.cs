@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Reads which addresses a Service asks for.</summary>
+internal static class ServiceRequestReader
+{
+    /// <summary>The <c>loadBalancerClass</c> that means Fabric.</summary>
+    public const string Class = "fabric.cni.dev/load-balancer";
+
+    /// <summary>One address, or one of each family, with a comma between them. It counts before <c>spec.loadBalancerIP</c>.</summary>
+    public const string Addresses = "fabric.cni.dev/addresses";
+
+    /// <summary>Services with the same value may have the same address, if no port of theirs is the same.</summary>
+    public const string SharingKey = "fabric.cni.dev/sharing-key";
+
+    private const string Balanced = "LoadBalancer";
+
+    private const string KubeVipAddresses = "kube-vip.io/loadbalancerIPs";
+
+    // Charts carry the annotations of MetalLB and kube-vip. In each list the first one that a Service has counts.
+    private static readonly string[] s_addresses = [Addresses, "metallb.io/loadBalancerIPs", "metallb.universe.tf/loadBalancerIPs", KubeVipAddresses];
+    private static readonly string[] s_sharingKeys = [SharingKey, "metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"];
+    private static readonly string[] s_pools = ["metallb.io/address-pool", "metallb.universe.tf/address-pool"];
+
+    /// <returns>Null if the Service neither asks for an address nor shows one. The pools are not known here.</returns>
+    public static AddressClaim? Read(ServiceObject service)
+    {
+        var (meta, spec, ingress) = (service.Metadata, service.Spec, service.Status?.LoadBalancer?.Ingress ?? []);
+        var asks = spec?.Type == Balanced && spec.LoadBalancerClass is null or "" or Class;
+        if (!asks && ingress.IsEmpty)
+            return null;
+        var addresses = ingress.Select(i => Parse(i.Ip)).ToList();
+        var claim = new AddressClaim(
+            new ObjectRef(ServiceObject.Resource.Kind, meta.Namespace!, meta.Name!, meta.Uid!, meta.ResourceVersion!),
+            asks ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
+            [.. addresses.OfType<IpAddress>()], [])
+        {
+            IsFabrics = asks && spec!.LoadBalancerClass == Class,
+            ShowsHost = addresses.Contains(null),
+            IsLocal = asks && spec!.ExternalTrafficPolicy == "Local",
+            Ports = asks ? Ports(spec!) : [],
+            Backends = spec?.Selector is { Count: > 0 } selector ? $"{meta.Namespace}/{string.Join(',', selector.Select(l => $"{l.Key}={l.Value}"))}" : null,
+            RequestedPool = First(meta, s_pools)?.Value,
+        };
+        return asks ? Wish(claim, meta, spec!) : claim;
+    }
+
+    private static AddressClaim Wish(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
+    {
+        var annotation = First(meta, s_addresses);
+        var (field, text) = annotation is var (name, value) ? ($"the annotation {name}", value) : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");
+        // kube-vip has no sharing key: Services that request the same address share it. The unspecified address requests any one, by DHCP.
+        var isKubeVip = annotation?.Name == KubeVipAddresses;
+        if (isKubeVip && text.Split(',', StringSplitOptions.TrimEntries).All(part => Parse(part)?.Bits == 0))
+            (isKubeVip, text) = (false, "");
+        if ((First(meta, s_sharingKeys)?.Value ?? (isKubeVip ? KubeVipAddresses : null)) is { } key)
+            claim = claim with { Sharing = new AddressSharing(key, claim.Ports) };
+        var wished = ImmutableArray.CreateBuilder<IpAddress>();
+        foreach (var part in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        {
+            if (Parse(part) is not { } address || wished.Any(w => w.IsV6 == address.IsV6))
+                return claim with { Fault = $"{field} must be an address, or one of each family, not '{Short(text)}'" };
+            if (!claim.Families.Contains(address.IsV6))
+                return claim with { Fault = $"{field} asks for {address}, but the Service has no {address.Family} ClusterIP" };
+            wished.Add(address);
+        }
+        return claim with { Wished = wished.ToImmutable() };
+    }
+
+    private static (string Name, string Value)? First(ObjectMeta meta, string[] annotations)
+    {
+        foreach (var name in annotations)
+        {
+            if (meta.Annotations?.GetValueOrDefault(name) is { Length: > 0 } value)
+                return (name, value);
+        }
+        return null;
+    }
+
+    private static ImmutableArray<string> Ports(ServiceSpec spec) =>
+    [
+        .. (spec.Ports ?? []).Select(p => string.Create(CultureInfo.InvariantCulture, $"{p.Protocol ?? "TCP"}/{p.Port}")).Order(StringComparer.Ordinal),
+    ];
+
+    private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
+
+    private static string Short(string text) => text.Length <= 80 ? text : $"{text[..79]}…";
+}

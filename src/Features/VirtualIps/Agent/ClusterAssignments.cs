@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>The cluster's virtual IPs and their nodes, as this agent knows them from the store and from other agents.</summary>
+public sealed class ClusterAssignments(
+    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressAssignments.State> assignments, OtherAgents others)
+        : IAddressAssignments
+{
+    private KnownAssignments? _told;
+
+    public ChangeSignal Changes => link.Changes;
+
+    /// <summary>The owners of the addresses; null until that has been read.</summary>
+    public ClusterAddresses.State? Addresses => addresses.State;
+
+    public AddressAssignments.State? State => Known.State;
+
+    /// <summary>The newest state that the store or another agent has told this node.</summary>
+    /// <remarks>The watch may lag behind the answers to this node's commands, above all after it was cut off.</remarks>
+    public KnownAssignments Known
+    {
+        get
+        {
+            var known = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
+            if (link.Entities?.Of(AddressAssignments.Stream) is { } asked && asked.SequenceNr > known.SequenceNr)
+                known = new KnownAssignments(asked.SequenceNr, asked.State);
+            return _told?.SequenceNr > known.SequenceNr ? _told : known;
+        }
+    }
+
+    public bool IsInterrupted => link.IsInterrupted(assignments.Id);
+
+    public bool IsAlone => others.IsAlone();
+
+    public async Task<AddressAssignments.State?> AskAsync(AddressAssignments.Command? command, CancellationToken cancellationToken)
+    {
+        if (link.Entities?.Of(AddressAssignments.Stream) is not { } entity)
+            return null;
+        var before = State;
+        var answer = await (command is null ? entity.RefreshAsync(cancellationToken) : entity.AskAsync(command, cancellationToken));
+        if (!ReferenceEquals(before, State))
+            Changes.Raise();
+        return answer is AskResult.Replied ? entity.State : null;
+    }
+
+    public async Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
+    {
+        var known = Known.SequenceNr;
+        var answers = await Task.WhenAll(nodes.Select(n => others.AskAsync(n, known, cancellationToken)));
+        if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Known.SequenceNr)
+        {
+            _told = newest;
+            Changes.Raise();
+        }
+        return answers.Any(a => a is not null);
+    }
+}
+
+/// <param name="IsAlone">Whether this agent has lost the others.</param>
+/// <param name="AskAsync">Asks a node's agent what it knows beyond an event of the stream; null if it does not answer.</param>
+public sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownAssignments?>> AskAsync);

@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Linux;
+using Fabric.Linux.Netlink;
+using Fabric.Linux.Nftables;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Floating addresses as addresses of the kernel that end by themselves, with a table of nftables before the machine's own servers.</summary>
+/// <remarks>Any thread; the work runs on pool threads.</remarks>
+public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
+{
+    private const string Operation = "add virtual IPs";
+
+    private const int MaxNames = 5;
+
+    /// <summary>EACCES: the kernel's answer to an address of IPv6 on a device that is to have none.</summary>
+    private const int AccessDenied = 13;
+
+    /// <summary>The kernel looks for addresses that have ended once a second.</summary>
+    private static readonly TimeSpan LateBy = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _holding = new();
+    private readonly RouteNetlink _host = RouteNetlink.Open();
+    private readonly VirtualIpFirewall _guard = new();
+    private readonly VirtualIpAnnouncements _announcements;
+    private readonly ImmutableArray<IpAddress> _underlay;
+    private readonly TimeProvider _time;
+
+    /// <summary>Works in the namespace of the calling thread.</summary>
+    /// <param name="underlay">The node's own addresses between nodes. Their device gets what is in no device's subnet.</param>
+    /// <param name="failed">Receives the failures of announcements, which have no caller to report to.</param>
+    /// <exception cref="SystemCallException">The kernel refuses a socket.</exception>
+    /// <exception cref="NftablesException">nftables is missing.</exception>
+    public LinuxVirtualIpDriver(ImmutableArray<IpAddress> underlay, TimeProvider time, Action<string> failed)
+    {
+        (_underlay, _time) = (underlay, time);
+        _announcements = new VirtualIpAnnouncements(_host, _holding, time, failed);
+    }
+
+    public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken) =>
+        ChangeAsync(timeLeft => Hold(addresses, timeLeft), atMost, cancellationToken);
+
+    public Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken) => ChangeAsync(timeLeft =>
+    {
+        var links = _host.ListLinks().ToDictionary(l => l.Index);
+        Put(Held().Where(a => links.ContainsKey(a.LinkIndex)).Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
+    }, atMost, cancellationToken);
+
+    public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read virtual IPs",
+        () => Held().Select(a => IpAddress.From(a.Address)).Distinct().Order().ToImmutableArray(), cancellationToken);
+
+    private Task<bool> ChangeAsync(Action<Func<TimeSpan>> change, TimeSpan atMost, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(atMost, IVirtualIpDriver.Shortest);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(atMost, IVirtualIpDriver.Longest);
+        var called = _time.GetTimestamp();
+        return KernelCall.RunAsync(Operation, () =>
+        {
+            lock (_holding)
+            {
+                change(() => atMost - LateBy - _time.GetElapsedTime(called));
+                return true;
+            }
+        }, cancellationToken);
+    }
+
+    private void Hold(ImmutableArray<VirtualIp> addresses, Func<TimeSpan> timeLeft)
+    {
+        var there = _host.ListAddresses().ToLookup(ManagedAddress.Is);
+        var assignments = new VirtualIpInterfaces(_host.ListLinks(), there[false], _underlay);
+        var faults = new List<(IpAddress Address, string Fault, bool IsTransient)>();
+        var wanted = new Dictionary<IpAddress, Link>();
+        foreach (var (address, binding) in addresses.DistinctBy(a => a.Address).OrderBy(a => a.Address))
+        {
+            if (assignments.Find(address, binding?.Interfaces, out var fault) is { } link)
+                wanted.Add(address, link);
+            else
+                faults.Add((address, fault, false));
+        }
+        var stays = there[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
+        // Nobody may reach the machine by an address: refuse there before it comes, and until it has gone.
+        foreach (var gone in stays[false])
+            _host.DeleteAddress(gone);
+        _guard.Write([.. addresses.Where(a => wanted.ContainsKey(a.Address))]);
+        _announcements.KeepOnly(stays[true].Select(a => a.Address));
+        Put(wanted, timeLeft, faults);
+    }
+
+    /// <param name="faults">Those found so far.</param>
+    private void Put(IEnumerable<KeyValuePair<IpAddress, Link>> wanted, Func<TimeSpan> timeLeft,
+        List<(IpAddress Address, string Fault, bool IsTransient)> faults)
+    {
+        var linked = new List<System.Net.IPAddress>();
+        foreach (var (address, link) in wanted)
+        {
+            if (Add(address, link, timeLeft()) is { } fault)
+                faults.Add((address, fault.Text, fault.IsTransient));
+            else if (link.IsLowerUp)
+                linked.Add(address.ToNet());
+        }
+        _announcements.Renewed(linked);
+        if (faults.Count > 0)
+            throw new KernelException(RejectionCode.Kernel, Operation, TextOf(faults), faults.All(f => f.IsTransient));
+    }
+
+    private (string Text, bool IsTransient)? Add(IpAddress address, Link link, TimeSpan timeLeft)
+    {
+        if (timeLeft < TimeSpan.FromSeconds(1))
+            return ("its lifetime expired before it could be added", true);
+        try
+        {
+            _host.ReplaceAddress(ManagedAddress.On(link, address.ToNet(), timeLeft));
+            return null;
+        }
+        catch (NetlinkException e) when (address.IsV6 && e.Errno == AccessDenied)
+        {
+            return ($"IPv6 is switched off on {link.Name}: set net.ipv6.conf.{link.Name}.disable_ipv6 to 0, or take IPv6 addresses out of the pool", false);
+        }
+        catch (NetlinkException e)
+        {
+            return (e.Message, e.IsTransient);
+        }
+    }
+
+    private IEnumerable<InterfaceAddress> Held() => _host.ListAddresses().Where(ManagedAddress.Is);
+
+    private static string TextOf(List<(IpAddress Address, string Fault, bool)> faults) => string.Join("; ", faults.GroupBy(f => f.Fault).Select(same =>
+        $"{string.Join(", ", same.Take(MaxNames).Select(f => f.Address))}{(same.Count() > MaxNames ? $" and {same.Count() - MaxNames} more" : "")} "
+            + $"can't be held here: {same.Key}"));
+
+    /// <summary>Frees what it works with. Addresses stay until their time is over.</summary>
+    public void Dispose()
+    {
+        _announcements.Dispose();
+        _guard.Dispose();
+        _host.Dispose();
+    }
+}

@@ -1,0 +1,131 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Linux.Nftables;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>
+/// Refuses whatever is for the machine itself at a floating address. Connections to Services and answers to pods never come there: they were translated
+/// before. While the machine holds no address there is no table.
+/// </summary>
+/// <remarks>
+/// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own
+/// destination: the first translation of a connection stands, and it reaches the machine itself. A connection to a Service's port must get as far as
+/// kube-proxy, so it carries <see cref="ManagedAddress.PacketMark"/> through the NAT chains, which portmap is configured to leave alone.
+/// </remarks>
+internal sealed class VirtualIpFirewall : IDisposable
+{
+    /// <summary>The table's name, of family inet.</summary>
+    public const string Table = "fabric-addresses";
+
+    /// <summary>kube-proxy's IPVS takes connections to Services in the same hook, at 98 and 99.</summary>
+    private const int AfterIpvs = 110;
+
+    /// <summary>Just behind conntrack, at -200, and so before the NAT chains of Fabric, kube-proxy and other plugins.</summary>
+    private const int BeforeAllNat = -190;
+
+    /// <summary>The kernel runs all NAT chains of these hooks at -100.</summary>
+    private const int AfterAllNat = -90;
+
+    private static readonly Dictionary<string, int> s_protocols = new(StringComparer.Ordinal) { ["TCP"] = 6, ["UDP"] = 17, ["SCTP"] = 132 };
+
+    private readonly OwnedTable _table = new($"inet {Table}");
+    private HashSet<(string Set, string Element)> _elements = [];
+
+    /// <summary>Refuses at exactly these addresses. A change of one changes one element of a set.</summary>
+    /// <exception cref="NftablesException">nft declines; all is as before.</exception>
+    public void Write(ImmutableArray<VirtualIp> addresses)
+    {
+        var elements = addresses.SelectMany(ElementsOf).ToHashSet();
+        _table.Write(TextOf(elements), elements.Count == 0 || _elements.Count == 0 ? null
+            : Commands("delete", _elements.Except(elements)) + Commands("add", elements.Except(_elements)));
+        _elements = elements;
+    }
+
+    private static IEnumerable<(string Set, string Element)> ElementsOf(VirtualIp held)
+    {
+        var (address, suffix) = (held.Address.ToString(), held.Address.IsV6 ? '6' : '4');
+        yield return ($"held{suffix}", address);
+        if (held.Binding?.Ports is not { } ports)
+            yield break;
+        yield return ($"filtered{suffix}", address);
+        foreach (var port in ports)
+        {
+            if (port.Split('/') is [var protocol, var number] && s_protocols.TryGetValue(protocol, out var code) && ushort.TryParse(number, out var parsed))
+                yield return ($"open{suffix}", $"{address} . {code} . {parsed}");
+        }
+    }
+
+    internal static string TextOf(HashSet<(string Set, string Element)> elements)
+    {
+        // "table" before "delete": deleting a table that does not exist would fail.
+        var gone = $"table inet {Table}\ndelete table inet {Table}\n";
+        return elements.Count == 0 ? gone : gone + $$"""
+            table inet {{Table}} {
+                set held4 {
+                    typeof ip daddr;
+                }
+                set held6 {
+                    typeof ip6 daddr;
+                }
+                set filtered4 {
+                    typeof ip daddr;
+                }
+                set filtered6 {
+                    typeof ip6 daddr;
+                }
+                set open4 {
+                    type ipv4_addr . inet_proto . inet_service;
+                }
+                set open6 {
+                    type ipv6_addr . inet_proto . inet_service;
+                }
+                chain other_ports {
+                    ip daddr @filtered4 ip daddr . meta l4proto . th dport != @open4 dnat ip to ip daddr
+                    ip6 daddr @filtered6 ip6 daddr . meta l4proto . th dport != @open6 dnat ip6 to ip6 daddr
+                    ip daddr @held4 meta mark set meta mark | {{ManagedAddress.PacketMark}}
+                    ip6 daddr @held6 meta mark set meta mark | {{ManagedAddress.PacketMark}}
+                }
+                chain unmark {
+                    ct original ip daddr @held4 meta mark set meta mark & {{~ManagedAddress.PacketMark}}
+                    ct original ip6 daddr @held6 meta mark set meta mark & {{~ManagedAddress.PacketMark}}
+                }
+                chain after_prerouting {
+                    type filter hook prerouting priority {{AfterAllNat}}; policy accept;
+                    meta mark & {{ManagedAddress.PacketMark}} != 0 jump unmark
+                }
+                chain after_output {
+                    type filter hook output priority {{AfterAllNat}}; policy accept;
+                    meta mark & {{ManagedAddress.PacketMark}} != 0 jump unmark
+                }
+                chain prerouting {
+                    type nat hook prerouting priority {{BeforeAllNat}}; policy accept;
+                    jump other_ports
+                }
+                chain output {
+                    type nat hook output priority {{BeforeAllNat}}; policy accept;
+                    jump other_ports
+                }
+                chain refuse {
+                    ct direction reply accept comment "the machine itself hears that it was refused"
+                    icmp type echo-request accept
+                    icmpv6 type { echo-request, nd-neighbor-solicit, nd-neighbor-advert } accept
+                    meta l4proto tcp reject with tcp reset
+                    reject
+                }
+                chain input {
+                    type filter hook input priority {{AfterIpvs}}; policy accept;
+                    ip daddr @held4 jump refuse
+                    ip6 daddr @held6 jump refuse
+                }
+            }
+
+            """ + Commands("add", elements);
+    }
+
+    private static string Commands(string verb, IEnumerable<(string Set, string Element)> elements) => string.Concat(elements
+        .GroupBy(e => e.Set, e => e.Element).Select(set => $"{verb} element inet {Table} {set.Key} {{ {string.Join(", ", set)} }}\n"));
+
+    /// <summary>Frees what it is written with; the table stays.</summary>
+    public void Dispose() => _table.Dispose();
+}

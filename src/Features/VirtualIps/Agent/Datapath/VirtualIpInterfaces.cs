@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Drivers;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Finds the device at whose link a floating address is asked for.</summary>
+/// <param name="links">The machine's devices.</param>
+/// <param name="own">The machine's own addresses.</param>
+/// <param name="underlay">Where the machine reaches other nodes.</param>
+internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<InterfaceAddress> own, ImmutableArray<IpAddress> underlay)
+{
+    private readonly Dictionary<int, Link> _links = links.ToDictionary(l => l.Index);
+    private readonly ILookup<IpAddress, InterfaceAddress> _own = own.ToLookup(a => IpAddress.From(a.Address));
+
+    /// <summary>The device whose subnet has the address, else the underlay's.</summary>
+    /// <param name="interfaces">If not null, the first of these devices instead. Devices with a link are preferred in both cases.</param>
+    /// <param name="fault">If there is none: why, and what to do.</param>
+    public Link? Find(IpAddress address, ImmutableArray<string>? interfaces, out string fault)
+    {
+        fault = "";
+        if (_own[address].FirstOrDefault(a => LinkOf(a) is { } holder && !LocalAddresses.IsOfServices(holder)) is { } taken)
+        {
+            var name = LinkOf(taken)!.Name;
+            fault = $"the machine has it already, on {name}, and not from the cluster: take it out of the pool, or off the machine "
+                + $"(ip address delete {taken.Address}/{taken.PrefixLength} dev {name})";
+            return null;
+        }
+        if (interfaces is { } names)
+        {
+            var named = _links.Values.Where(l => names.Contains(l.Name)).OrderBy(l => !l.IsLowerUp).ThenBy(l => names.IndexOf(l.Name)).FirstOrDefault();
+            fault = named is null ? $"the machine has no interface {string.Join(" or ", names)}: correct spec.interfaces of the pool" : "";
+            return named;
+        }
+        var nearest = _own.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && LeadsOut(a) && SubnetOf(a).Contains(address))
+            .MaxBy(a => (LinkOf(a)!.IsLowerUp, a.PrefixLength));
+        var place = nearest ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _own[u]).FirstOrDefault(LeadsOut);
+        if (place is null)
+        {
+            fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "
+                + "give the pool addresses of a subnet that this machine is in";
+        }
+        return place is null ? null : LinkOf(place);
+    }
+
+    private Link? LinkOf(InterfaceAddress address) => _links.GetValueOrDefault(address.LinkIndex);
+
+    private bool LeadsOut(InterfaceAddress address) => LinkOf(address) is { } link && (link.Flags & LinkFlags.Loopback) == 0;
+
+    private static Cidr SubnetOf(InterfaceAddress address) => new(IpAddress.From(address.Address), address.PrefixLength);
+}

@@ -1,0 +1,33 @@
+using System.Globalization;
+using System.Text.Json;
+using Fabric.Agent.Remoting;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Asks another agent which node answers for which address: it may reach the cluster store when this one does not.</summary>
+/// <param name="remoting">Null: other agents can't be asked.</param>
+internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeFold fold)
+{
+    /// <param name="after">The last event that this agent knows.</param>
+    /// <returns>Null if the agent does not answer.</returns>
+    public async Task<KnownAssignments?> AskAsync(NodeName node, long after, CancellationToken cancellationToken)
+    {
+        if (remoting is null)
+            return null;
+        var underlay = fold.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
+        var question = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressAssignments}?after={after}");
+        var status = 0;
+        using var body = new MemoryStream();
+        try
+        {
+            await Task.Run(() => remoting.AskAsync(node, underlay, question, s => status = s, body, cancellationToken), cancellationToken);
+            return status == 200 ? KnownAssignments.Parse(body.ToArray()) : null;
+        }
+        catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

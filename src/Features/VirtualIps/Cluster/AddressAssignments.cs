@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps;
+
+/// <summary>Each address that somebody has is at one node, and that node may and can answer for it. If there is none, it is at no node.</summary>
+/// <remarks>
+/// The singletons' holder says which addresses and nodes there are. A node that fails is reported by whoever notices first, itself or another one, so that
+/// its addresses need not wait until the singletons run elsewhere. An address moves only if it must, because that ends its connections.
+/// </remarks>
+public sealed partial class AddressAssignments : IEntity<AddressAssignments.State>
+{
+    public const string PersistenceKind = "address-places";
+
+    /// <summary>How long a node goes on answering whose agent has died, at most. A node that takes over may begin that much earlier.</summary>
+    public static TimeSpan HeldAtMost { get; } = TimeSpan.FromSeconds(45);
+
+    /// <summary>
+    /// How long two nodes may answer for one address whose agents both run, at most. The one that loses it hears so at once, or finds out by itself that it
+    /// may have been cut off. If it has lost nothing but the store, the time counts from when its client notices that.
+    /// </summary>
+    public static TimeSpan SharedAtMost { get; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How soon another node answers for the addresses of a machine that has died, while the store answers and the other nodes' agents run.
+    /// </summary>
+    public static TimeSpan MovedWithin { get; } = TimeSpan.FromSeconds(5);
+
+    public static ClusterStream<State> Stream { get; } = new(new AddressAssignments(), IsShared: true, ClusterAddresses.FirstEventLevel);
+
+    public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
+
+    public abstract record Command : ICommand
+    {
+        private Command()
+        {
+        }
+
+        /// <summary>All that somebody has, and all members.</summary>
+        /// <param name="Wanted">With the only nodes that may answer for each, in the order of their names; null: all.</param>
+        /// <param name="Nodes">Null for a node that may answer; else why it may not.</param>
+        public sealed record Sync(
+            ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Wanted, ImmutableSortedDictionary<NodeName, string?> Nodes) : Command
+        {
+            /// <summary>An address that is missing here keeps its binding.</summary>
+            public ImmutableDictionary<IpAddress, Details> Details { get; init; } = ImmutableDictionary<IpAddress, Details>.Empty;
+        }
+
+        /// <summary>Takes all addresses from a node until it returns.</summary>
+        /// <param name="By">
+        /// Another node that says so. Of two that can't reach each other, only the first one is heard: otherwise both would lose their addresses.
+        /// </param>
+        public sealed record Fail(NodeName Node, string Reason, NodeName? By = null) : Command;
+
+        public sealed record Return(NodeName Node) : Command;
+    }
+
+    public sealed record Done : IReply;
+
+    /// <param name="WhyNotHere">Why its present node may not keep the address, if the Service's endpoints are not the reason.</param>
+    /// <param name="WhyNowhere">Why no node may have it, likewise.</param>
+    public sealed record Details(AddressBinding? Binding, string? WhyNotHere = null, string? WhyNowhere = null);
+
+    /// <param name="Reason">Why it is there, or why it is nowhere.</param>
+    /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
+    public sealed record Assignment(NodeName? Node, ImmutableArray<NodeName>? Among, string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
+    {
+        public bool Admits(NodeName node) => Among?.Contains(node) != false;
+    }
+
+    public sealed record Failure(string Reason, DateTimeOffset Since);
+
+    /// <param name="Nodes">Those that may answer.</param>
+    /// <param name="Barred">The other members, and why they may not.</param>
+    /// <param name="Failed">Those of <paramref name="Nodes"/> that can't now.</param>
+    public sealed record State(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Barred,
+        ImmutableSortedDictionary<NodeName, Failure> Failed, ImmutableSortedDictionary<IpAddress, Assignment> Places)
+    {
+        public bool IsFit(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
+
+        /// <summary>The nodes that may and can answer.</summary>
+        public ImmutableSortedSet<NodeName> FitNodes() => Nodes.Except(Failed.Keys);
+
+        /// <summary>The addresses for which a node answers, in order.</summary>
+        public ImmutableArray<IpAddress> At(NodeName node) => [.. Places.Where(p => p.Value.Node == node).Select(p => p.Key)];
+    }
+
+    public string Kind => PersistenceKind;
+
+    public StreamKind StreamKind => StreamKind.Decision;
+
+    public string StateManifest => "address-places-state/1";
+
+    public JsonTypeInfo<State> StateJson => VirtualIpStateJson.Default.AssignmentsState;
+
+    public State Initial { get; } = new([], ImmutableSortedDictionary<NodeName, string>.Empty, ImmutableSortedDictionary<NodeName, Failure>.Empty,
+        ImmutableSortedDictionary<IpAddress, Assignment>.Empty);
+
+    public Decision Decide(State state, ICommand command, DateTimeOffset at)
+    {
+        ImmutableArray<IEvent> first = command switch
+        {
+            Command.Sync sync => [.. Changes(state, sync)],
+            Command.Fail fail => state.IsFit(fail.Node) && (fail.By is not { } by || state.IsFit(by))
+                ? [new AssignmentEvent.AddressNodeFailed(fail.Node, fail.Reason, at)]
+                : [],
+            Command.Return back => state.Failed.ContainsKey(back.Node) ? [new AssignmentEvent.AddressNodeReturned(back.Node)] : [],
+            _ => throw new UnreachableException(command.ToString()),
+        };
+        var sought = command as Command.Sync;
+        if (first.IsEmpty && sought is null)
+            return Decision.AcceptAndReply(new Done());
+        return new Decision.Accepted([.. first, .. Moves(first.Aggregate(state, Evolve), sought, at)], new Done());
+    }
+
+    public State Evolve(State state, IEvent e) => e switch
+    {
+        AssignmentEvent.AddressNodesChanged x => Changed(state, x),
+        AssignmentEvent.AddressNodeFailed x => state with { Failed = state.Failed.SetItem(x.Node, new Failure(x.Reason, x.At)) },
+        AssignmentEvent.AddressNodeReturned x => state with { Failed = state.Failed.Remove(x.Node) },
+        AssignmentEvent.AddressesAssigned x => state with
+        {
+            Places = state.Places.SetItems(x.Addresses.Select(a => KeyValuePair.Create(a.Address, new Assignment(a.Node, a.Among, x.Reason,
+                state.Places.GetValueOrDefault(a.Address) is { } before && (before.Node, before.Reason) == (a.Node, x.Reason) ? before.Since : x.At,
+                a.Binding)))),
+        },
+        AssignmentEvent.AddressesLeft x => state with { Places = state.Places.RemoveRange(x.Addresses) },
+        _ => throw new UnreachableException(e.ToString()),
+    };
+
+    public IEnumerable<Effect> React(State state, IEvent e) => [];
+
+    public IEnumerable<Effect> Resume(State state) => [];
+
+    private static State Changed(State state, AssignmentEvent.AddressNodesChanged e)
+    {
+        ImmutableArray<NodeName> gone = [.. e.Left, .. e.Barred.Select(b => b.Node)];
+        return state with
+        {
+            Nodes = state.Nodes.Except(gone).Union(e.Added),
+            Barred = state.Barred.RemoveRange(e.Left).RemoveRange(e.Added).SetItems(e.Barred.Select(b => KeyValuePair.Create(b.Node, b.Reason))),
+            Failed = state.Failed.RemoveRange(gone),
+        };
+    }
+
+    private static IEnumerable<IEvent> Changes(State state, Command.Sync sync)
+    {
+        var may = sync.Nodes.Where(n => n.Value is null).Select(n => n.Key).ToImmutableSortedSet();
+        var nodes = new AssignmentEvent.AddressNodesChanged(
+            [.. may.Except(state.Nodes)],
+            [
+                .. sync.Nodes.Where(n => n.Value is not null && state.Barred.GetValueOrDefault(n.Key) != n.Value)
+                    .Select(n => new BarredNode(n.Key, n.Value!)),
+            ],
+            [.. state.Nodes.Union(state.Barred.Keys).Where(n => !sync.Nodes.ContainsKey(n))]);
+        if (nodes is not { Added.IsEmpty: true, Barred.IsEmpty: true, Left.IsEmpty: true })
+            yield return nodes;
+        ImmutableArray<IpAddress> left = [.. state.Places.Keys.Where(a => !sync.Wanted.ContainsKey(a))];
+        if (!left.IsEmpty)
+            yield return new AssignmentEvent.AddressesLeft(left);
+    }
+}

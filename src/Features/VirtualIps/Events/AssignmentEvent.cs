@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps;
+
+/// <summary>The stream <c>address-places/CLUSTER</c>: which node answers for which address of the cluster, and why.</summary>
+public abstract record AssignmentEvent : IEvent
+{
+    private const int MaxNamed = 10;
+
+    private AssignmentEvent()
+    {
+    }
+
+    public abstract string Describe();
+
+    /// <summary>Thousands may move at once, and each node keeps the description.</summary>
+    private static string Names(ImmutableArray<IpAddress> addresses) =>
+        $"{string.Join(", ", addresses.Take(MaxNamed))}{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}";
+
+    /// <summary>Which nodes may answer for addresses has changed. Addresses at those that no longer may are placed anew in the same commit.</summary>
+    /// <param name="Barred">Those that may not, or for another reason than before.</param>
+    /// <param name="Left">Those that are no members any more.</param>
+    public sealed record AddressNodesChanged(
+        ImmutableArray<NodeName> Added, ImmutableArray<BarredNode> Barred, ImmutableArray<NodeName> Left) : AssignmentEvent
+    {
+        public override string Describe() => string.Join("; ",
+        [
+            .. Added.IsEmpty ? [] : (string[])[$"{Nodes(Added)} may announce virtual IPs"],
+            .. Barred.GroupBy(b => b.Reason).Select(b => $"{Nodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
+            .. Left.IsEmpty ? [] : (string[])[$"{Nodes(Left)} may not announce virtual IPs: no longer a member"],
+        ]);
+
+        private static string Nodes(ImmutableArray<NodeName> nodes) => nodes.Length == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes)}";
+    }
+
+    /// <summary>The node can't answer now, and gets no address before it has returned.</summary>
+    public sealed record AddressNodeFailed(NodeName Node, string Reason, DateTimeOffset At) : AssignmentEvent
+    {
+        public override string Describe() => $"node {Node} announces no virtual IPs: {Reason}";
+    }
+
+    public sealed record AddressNodeReturned(NodeName Node) : AssignmentEvent
+    {
+        public override string Describe() => $"node {Node} can announce virtual IPs again";
+    }
+
+    public sealed record AddressesAssigned(ImmutableArray<AssignedAddress> Addresses, string Reason, DateTimeOffset At) : AssignmentEvent
+    {
+        public override string Describe() => $"{string.Join("; ", Addresses.GroupBy(a => a.Node).Select(Group))}: {Reason}";
+
+        private static string Group(IGrouping<NodeName?, AssignedAddress> at) =>
+            $"{(at.Key is { } node ? $"node {node}" : "no node")} announces {Names([.. at.Select(a => a.Address)])}";
+    }
+
+    /// <summary>Nobody has these addresses any more, so no node answers for them.</summary>
+    public sealed record AddressesLeft(ImmutableArray<IpAddress> Addresses) : AssignmentEvent
+    {
+        public override string Describe() => $"no node announces {Names(Addresses)} any more: released";
+    }
+}
+
+/// <summary>A member that may not answer for addresses.</summary>
+public sealed record BarredNode(NodeName Node, string Reason);
+
+/// <param name="Node">Null: no node may or can answer for it.</param>
+/// <param name="Among">The only nodes that may, in the order of their names; null: all.</param>
+public sealed record AssignedAddress(IpAddress Address,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<NodeName>? Among = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressBinding? Binding = null);
+
+/// <summary>How the announcing node holds an address.</summary>
+/// <param name="Interfaces">It uses the first of these that has a link; null: the one whose subnet has the address.</param>
+/// <param name="Ports">The only ports that accept connections, each as <c>TCP/80</c>; null: they are not known.</param>
+public sealed record AddressBinding(
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<string>? Interfaces = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<string>? Ports = null)
+{
+    // Records compare immutable arrays by reference.
+    public bool Equals(AddressBinding? other) => other is not null && AreSame(Interfaces, other.Interfaces) && AreSame(Ports, other.Ports);
+
+    public override int GetHashCode() => HashCode.Combine(Interfaces?.Length, Ports?.Length);
+
+    private static bool AreSame(ImmutableArray<string>? a, ImmutableArray<string>? b) => a is { } x && b is { } y ? x.SequenceEqual(y) : a is null && b is null;
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps;
+
+/// <summary>Says who has an address of the cluster, which node answers for it, and how that came: from the pool to the holder to the node.</summary>
+internal sealed class VirtualIpCauses(NodeHistory history)
+{
+    /// <returns>Nothing if the address is in no pool, nobody has it, and it does not rest; or if the journal does not know.</returns>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public async Task<ImmutableArray<AddressFinding>> ExplainAsync(IpAddress address, Moment moment, CancellationToken cancellationToken)
+    {
+        if (await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.Addresses, moment.Ordering, cancellationToken) is not { State: var state })
+            return [];
+        var found = ImmutableArray.CreateBuilder<AddressFinding>();
+        if (state.Held.TryGetValue(address, out var uses))
+        {
+            var assignments = await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressAssignments, moment.Ordering, cancellationToken);
+            var where = assignments?.State.Places.GetValueOrDefault(address) is not { } place ? "; its announcing node is not known"
+                : place.Node is { } node ? $", and node {node} announces it: {place.Reason}" : $", and no node announces it: {place.Reason}";
+            foreach (var use in uses)
+                found.Add(new AddressFinding($"{address} is {use.Holder}'s{where}",
+                    await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
+        }
+        else if (state.Resting.TryGetValue(address, out var rest))
+        {
+            found.Add(new AddressFinding($"{address} of address pool {rest.Pool} is quarantined: {rest.Holder} had it last",
+                await ChainAsync(address, rest.Pool, rest.Holder, moment, cancellationToken)));
+        }
+        else if (state.Pools.FirstOrDefault(p => p.Value.Any(r => r.Contains(address))).Key is { } pool)
+        {
+            found.Add(new AddressFinding($"{address} is free: address pool {pool} can assign it",
+                await ChainAsync(address, pool, null, moment, cancellationToken)));
+        }
+        return found.ToImmutable();
+    }
+
+    /// <summary>The newest event of each kind about the address, the newest kind first. Each was possible only after the next.</summary>
+    /// <param name="holder">Null: nobody has had it.</param>
+    private async Task<CauseChain> ChainAsync(
+        IpAddress address, string pool, AddressOwner? holder, Moment moment, CancellationToken cancellationToken)
+    {
+        var placed = holder is null ? null : await LastAsync(AddressAssignments.PersistenceKind, moment.Ordering, e => e switch
+        {
+            AssignmentEvent.AddressesAssigned x when x.Addresses.FirstOrDefault(a => a.Address == address) is { } to =>
+                (x with { Addresses = [to] }).Describe(),
+            AssignmentEvent.AddressesLeft x when x.Addresses.Contains(address) => new AssignmentEvent.AddressesLeft([address]).Describe(),
+            _ => null,
+        }, cancellationToken);
+        var given = holder is null ? null : await LastAsync(ClusterAddresses.PersistenceKind, moment.Ordering, e => e switch
+        {
+            ClusterAddressEvent.AddressGiven x when x.Address == address && x.Holder.Uid == holder.Uid => x.Describe(),
+            ClusterAddressEvent.AddressReturned x when x.Address == address && x.Holder.Uid == holder.Uid => x.Describe(),
+            _ => null,
+        }, cancellationToken);
+        var offered = await LastAsync(ClusterAddresses.PersistenceKind, given?.Ordering ?? moment.Ordering,
+            e => e is ClusterAddressEvent.AddressPoolSet x && x.Pool == pool ? x.Describe() : null, cancellationToken);
+        return new CauseChain([.. new[] { placed, given, offered }.OfType<CauseLink>()],
+            offered is null ? "the journal no longer has the events that led to it" : null);
+    }
+
+    /// <param name="describe">Gives null for events that are not sought.</param>
+    private async Task<CauseLink?> LastAsync(string kind, long through, Func<IEvent, string?> describe, CancellationToken cancellationToken)
+    {
+        foreach (var stream in await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{kind}/", cancellationToken))
+        {
+            await foreach (var e in history.BackAsync(stream, through, cancellationToken))
+            {
+                if (e.Event is ClusterEventObserved copy
+                    && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known)
+                    && describe(known) is { } text)
+                    return CauseLink.Of(e) with { Text = text };
+            }
+        }
+        return null;
+    }
+}

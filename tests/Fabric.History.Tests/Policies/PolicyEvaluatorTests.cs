@@ -1,0 +1,107 @@
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.History.Tests;
+
+/// <summary>What the rules say of a connection, whatever the flows do.</summary>
+public sealed class PolicyEvaluatorTests
+{
+    private static readonly PolicyState s_state = PolicyState.Empty.Apply(1, SamplePolicies.All);
+
+    [Theory]
+    [InlineData("10.244.1.11", "tcp/5432", PolicyOutcome.Accepted, "allowed by NetworkPolicy default/db, ingress[0]")]
+    [InlineData("10.244.2.12", "tcp/9005", PolicyOutcome.Accepted, "allowed by NetworkPolicy default/db, ingress[1]")]
+    [InlineData("10.244.1.11", "tcp/8080", PolicyOutcome.Accepted, "allowed by NetworkPolicy default/db, ingress[2]")]
+    [InlineData("10.244.2.66", "tcp/5432", PolicyOutcome.Denied, "denied by ClusterNetworkPolicy lockdown, ingress[1]")]
+    [InlineData("10.244.1.11", "udp/5432", PolicyOutcome.NoRule, "no rule of NetworkPolicy default/db allows it")]
+    [InlineData("10.244.9.9", "tcp/5432", PolicyOutcome.NoRule, "no rule of NetworkPolicy default/db allows it")]
+    public void An_isolated_pod_takes_what_a_rule_allows(string source, string service, PolicyOutcome outcome, string reason)
+    {
+        var ruling = Ingress("default/db", source, service);
+
+        Assert.Equal((outcome, reason), (ruling.Outcome, ruling.Reason));
+    }
+
+    [Fact]
+    public void Of_the_rules_that_nearly_allow_it_the_one_for_this_peer_is_first()
+    {
+        var otherPort = Ingress("default/db", "10.244.2.12", "tcp/5432");
+
+        Assert.Equal(
+            [
+                "NetworkPolicy default/db, ingress[1] allows pods role=admin in every namespace, but only on tcp/22, tcp/9000-9010",
+                "NetworkPolicy default/db, ingress[0] allows tcp/5432, but only pods app=web in namespace default",
+            ], otherPort.Closest.Select(c => c.ToString()));
+        Assert.Equal("add tcp/5432 to the ports of NetworkPolicy default/db, ingress[1]", otherPort.Remedy);
+    }
+
+    [Fact]
+    public void Who_has_other_labels_is_told_which_ones_the_rule_asks_for()
+    {
+        var stranger = Ingress("default/db", "10.244.9.9", "tcp/5432");
+
+        Assert.Equal("give the client what NetworkPolicy default/db, ingress[0] asks for (pods app=web in namespace default), or add the client there",
+            stranger.Remedy);
+        Assert.Equal("add a rule for udp/53 from 10.244.9.9 to a NetworkPolicy that selects pod default/db for ingress",
+            Ingress("default/db", "10.244.9.9", "udp/53").Remedy);
+    }
+
+    [Theory]
+    [InlineData("10.244.2.13", "tcp/9100", PolicyOutcome.Accepted)]
+    [InlineData("10.244.2.13", "tcp/9101", PolicyOutcome.NoRule)]
+    [InlineData("198.51.100.1", "udp/53", PolicyOutcome.Accepted)]
+    [InlineData("10.1.2.3", "udp/53", PolicyOutcome.NoRule)]
+    public void Egress_is_judged_by_the_other_sides_address_and_port(string target, string service, PolicyOutcome outcome)
+    {
+        var port = PortRange.Parse(service);
+
+        var ruling = new PolicyEvaluator(s_state).Evaluate(s_state.Pods["default/client"], PolicyDirection.Egress,
+            new ConnectionTuple(IpAddress.Parse("10.244.1.20"), IpAddress.Parse(target), port.Protocol, port.First));
+
+        Assert.Equal(outcome, ruling.Outcome);
+    }
+
+    [Fact]
+    public void The_baseline_counts_only_where_nothing_isolates_the_pod()
+    {
+        Assert.Equal("denied by ClusterNetworkPolicy usual, ingress[0]", Ingress("default/cache", "198.51.100.1", "tcp/80").Reason);
+        Assert.True(Ingress("default/cache", "10.244.9.9", "tcp/80").IsAllowed);
+    }
+
+    [Fact]
+    public void A_pod_whose_policies_are_not_known_takes_nothing()
+    {
+        var ruling = Ingress("default/new", "10.244.1.11", "tcp/80");
+
+        Assert.False(ruling.IsAllowed);
+        Assert.StartsWith("pod default/new is closed, because the policies that select it are not known yet", ruling.Reason, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "198.51.100.1/32 udp/53", PolicyOutcome.Accepted)]
+    [InlineData("", "198.51.100.1/32 udp/5353", PolicyOutcome.NoRule)]
+    [InlineData("", "198.51.100.1/32 udp/53, 10.1.2.3/32 udp/53", PolicyOutcome.NoRule)]
+    // The pod's own node.
+    [InlineData("10.1.2.3", "198.51.100.1/32 udp/53, 10.1.2.3/32 udp/53", PolicyOutcome.Accepted)]
+    public void A_service_outside_is_judged_by_each_of_its_endpoints(string node, string endpoints, PolicyOutcome outcome)
+    {
+        var service = PolicyPeer.Parse("10.96.0.10/32 udp/5000");
+        var state = s_state.Apply(2, new PoliciesChanged("a Service", [], [], [new PeerSetChanged(ServiceSets.Outside, [service], []),
+            new PeerSetChanged(ServiceSets.EndpointsOf(service), [.. endpoints.Split(", ").Select(e => PolicyPeer.Parse(e))], [])], [], [], []));
+        var connection = new ConnectionTuple(IpAddress.Parse("10.244.1.20"), service.Block.Network, PortRange.Udp, 5000);
+        var judge = new ServiceEvaluator(new PolicyEvaluator(state), node.Length == 0 ? [] : [IpAddress.Parse(node)]);
+
+        var ruling = judge.Evaluate(state.Pods["default/client"], PolicyDirection.Egress, connection);
+
+        Assert.Equal((outcome, connection), (ruling.Outcome, ruling.Service));
+        Assert.EndsWith($"; the Service at 10.96.0.10 port 5000 forwards to {ruling.Connection.Target} port {ruling.Connection.Port}", ruling.Reason, StringComparison.Ordinal);
+        Assert.Null(judge.Evaluate(state.Pods["default/client"], PolicyDirection.Egress, connection with { Port = 5001 }).Service);
+    }
+
+    private static PolicyVerdict Ingress(string pod, string source, string service)
+    {
+        var port = PortRange.Parse(service);
+        return new PolicyEvaluator(s_state).Evaluate(s_state.Pods[pod], PolicyDirection.Ingress,
+            new ConnectionTuple(IpAddress.Parse(source), IpAddress.Parse("10.244.1.12"), port.Protocol, port.First));
+    }
+}

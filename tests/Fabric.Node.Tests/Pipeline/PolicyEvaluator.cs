@@ -1,0 +1,72 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Node.Tests.Pipeline;
+
+/// <summary>A connection by its first packet.</summary>
+/// <param name="Port">0 for protocols without ports.</param>
+internal readonly record struct ConnectionTuple(NetworkName? Network, IpAddress From, IpAddress To, byte Protocol, ushort Port);
+
+/// <summary>Says from the policies alone whether a node lets a connection pass. It shares no code with the flows.</summary>
+internal sealed class PolicyEvaluator(NodeState state)
+{
+    internal bool Allows(ConnectionTuple connection) =>
+        Allows(connection, PolicyDirection.Egress) && Allows(connection, PolicyDirection.Ingress);
+
+    private bool Allows(ConnectionTuple connection, PolicyDirection direction)
+    {
+        var (own, other) = direction == PolicyDirection.Egress ? (connection.From, connection.To) : (connection.To, connection.From);
+        if (PoliciesOn(own, connection.Network) is not { } pod)
+            return true;
+        var withNode = connection.Network is null && (direction == PolicyDirection.Egress ? OwnAddresses() : Identities()).Contains(other);
+        if (pod.IsClosed || (withNode && direction == PolicyDirection.Ingress))
+            return withNode;
+        // What may go to one of several endpoints must be allowed to each, unless the host sends it back to the bridge.
+        if (direction == PolicyDirection.Egress && connection.Network is null && EndpointsOf(connection) is { Count: > 0 } endpoints)
+            return endpoints.All(e => Allows(connection with { To = e.Block.Network, Port = e.Port!.Value.First }, direction));
+        if (direction == PolicyDirection.Egress && connection.Network is null && state.Bridge.Configured!.ServiceCidrs!.Value.Any(c => c.Contains(other)))
+            return true;
+        var isIsolated = direction == PolicyDirection.Egress ? pod.IsEgressIsolated : pod.IsIngressIsolated;
+        if (Decide(PolicyTier.Admin) is { } first && first != PolicyAction.Pass)
+            return first == PolicyAction.Accept;
+        if (Decide(PolicyTier.NetworkPolicy) is not null)
+            return true;
+        return isIsolated ? withNode : Decide(PolicyTier.Baseline) != PolicyAction.Deny;
+
+        PolicyAction? Decide(PolicyTier tier) => pod.Rules
+            .Select(applied => (applied, Rule: state.Policies.Rules[applied.Rule]))
+            .Where(r => r.Rule.Tier == tier && r.Rule.Direction == direction && Matches(r.Rule, r.applied, connection, other))
+            .OrderBy(r => r.Rule.Order).Select(r => (PolicyAction?)r.Rule.Action).FirstOrDefault();
+    }
+
+    private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection, IpAddress other)
+    {
+        return IsPort(applied.Port) && (rule.Ports is not { } ports || ports.Any(p => IsPort(p)))
+            && (rule.Peers is not { } sets || sets.Any(set => state.Policies.Sets[set].Any(peer => peer.Block.Contains(other) && IsPort(peer.Port))));
+
+        bool IsPort(PortRange? port) => port?.Contains(connection.Protocol, connection.Port) != false;
+    }
+
+    private IReadOnlyCollection<PolicyPeer> EndpointsOf(ConnectionTuple connection)
+    {
+        var service = $"{connection.To}/{connection.To.Width} {new PortRange(connection.Protocol, connection.Port)}";
+        return state.Policies.Sets.GetValueOrDefault("services with endpoints outside", []).Any(s => s.ToString() == service)
+            ? state.Policies.Sets.GetValueOrDefault($"endpoints of {service}", [])
+            : [];
+    }
+
+    private PodPolicies? PoliciesOn(IpAddress address, NetworkName? network)
+    {
+        var port = state.Ports.Values.FirstOrDefault(p => p.Request!.Virtual?.Network == network && p.Addresses.Any(a => a.Address == address));
+        return port?.Request!.Pod is { } pod
+            ? state.Policies.Pods.Values.FirstOrDefault(p => (p.Namespace, p.Name, p.Network) == (pod.Namespace, pod.Name, network))
+            : null;
+    }
+
+    private IEnumerable<IpAddress> Identities() => state.Bridge.Configured!.PodCidrs.Select(c => c.At(2));
+
+    private IEnumerable<IpAddress> OwnAddresses() =>
+        Identities().Concat(state.Bridge.Configured!.PodCidrs.Select(c => c.At(1))).Concat(state.Bridge.Configured.Vteps)
+            .Concat(state.Bridge.Configured.NodeAddresses ?? []);
+}
