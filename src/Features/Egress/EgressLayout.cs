@@ -7,30 +7,30 @@ namespace Fabric.Egress;
 /// <summary>The tables, registers, tunnel keys and MACs that egress IPs use in the pipeline (docs/ovs-pipeline.md).</summary>
 public static class EgressLayout
 {
-    /// <summary>Has learned flows for egress IPs whose node has told this bridge of them directly.</summary>
+    /// <summary>Holds the flows learned from redirects, which the node that holds an egress IP sends directly to this bridge.</summary>
     public const PipelineTable RedirectTable = (PipelineTable)111;
 
-    /// <summary>Forwards packets that leave under an egress IP to the node that has it, or to the host.</summary>
+    /// <summary>Forwards packets with an egress IP to the node that holds it, or to the host.</summary>
     public const PipelineTable AddressTable = (PipelineTable)112;
 
     /// <summary>In <see cref="AddressTable"/>.</summary>
     public const ushort RedirectedPriority = 200, ExitPriority = 100;
 
-    /// <summary>The tunnel key of replies to pods that have left the cluster on another node. Their own packets have <see cref="EgressNumber.Key"/>.</summary>
+    /// <summary>The tunnel key of replies to pods whose egress IP is on another node. The pods' own packets have <see cref="EgressNumber.Key"/>.</summary>
     public static Vni AnswerKey => Vni.FirstReserved;
 
-    /// <summary>reg0[10]: came through the tunnel under one of these keys. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>
+    /// <summary>reg0[10]: arrived through the tunnel with one of these keys. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>
     public static Subfield IsFromTunnel { get; } = OxmField.Registers[0][10, 10];
 
-    /// <summary>reg0[14]: a learned flow has set the tunnel's ends to the node that holds the packet's egress IP.</summary>
+    /// <summary>reg0[14]: a learned flow has set the tunnel endpoints for the node that holds the packet's egress IP.</summary>
     public static Subfield Redirected { get; } = OxmField.Registers[0][14, 14];
 
-    /// <summary>reg10[0..11]: the EgressAddress under whose address the packet leaves the cluster; 0: none.</summary>
+    /// <summary>reg10[0..11]: the number of the EgressAddress that applies to the packet; 0: none.</summary>
     public static Subfield Number { get; } = OxmField.Registers[10][0, 11];
 
-    /// <summary>What <see cref="MacOf"/> gives, with 0 instead of the number.</summary>
+    /// <summary>The result of <see cref="MacOf"/> with 0 as the number.</summary>
     public static MacAddress BaseMac { get; } = new(0x0A_FA_B0_E0_00_00);
 
-    /// <summary>The source MAC of packets that the host sends out of the cluster under an egress IP.</summary>
+    /// <summary>The source MAC of packets that the host translates to an egress IP.</summary>
     public static MacAddress MacOf(EgressNumber number) => new(BaseMac.Bits | number.Value);
 }

@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
-/// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are ways, it is not known of a pod that is missing whether one is for it.</param>
+/// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are egress objects, a missing pod has not been evaluated yet.</param>
 public sealed record EgressState(
     ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses
 {
@@ -18,7 +18,7 @@ public sealed record EgressState(
     [Redact(Sensitive.Text, Keys = Sensitive.PodKey)]
     public ImmutableSortedDictionary<string, PodEgress> Pods { get; init; } = Pods.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>Addresses of Services, which are not outside.</summary>
+    /// <summary>The LoadBalancer IPs, which are not external destinations.</summary>
     public ImmutableArray<IpAddress> Services
     {
         get;
@@ -26,7 +26,7 @@ public sealed record EgressState(
         init => field = value.IsDefault ? [] : value;
     } = [];
 
-    /// <summary>Whether the cluster has no egress object, so that all pods leave under their node's address.</summary>
+    /// <summary>Whether the cluster has no egress object, so that all pods use their node's address.</summary>
     [JsonIgnore]
     public bool IsEmpty => Ways.IsEmpty;
 
@@ -49,7 +49,7 @@ public sealed record EgressState(
         Services = e.Services ?? Services,
     };
 
-    /// <summary>What is known of exactly this pod; null: nothing.</summary>
+    /// <summary>The entry for exactly this pod; null if there is none.</summary>
     public PodEgress? Of(PodRef pod) => Pods.GetValueOrDefault(pod.ToString()) is { } known && known.Pod == pod ? known : null;
 }
 
@@ -57,7 +57,7 @@ public static class EgressStateSlice
 {
     extension(NodeState state)
     {
-        /// <summary>Under which addresses this node's pods leave the cluster.</summary>
+        /// <summary>The egress IPs of this node's pods.</summary>
         public EgressState Egress => state.Slice<EgressState>();
     }
 }

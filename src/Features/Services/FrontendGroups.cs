@@ -3,13 +3,13 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services;
 
-/// <summary>Which groups a frontend has. Where the bridge serves clients outside too, their traffic policy may need a further one.</summary>
+/// <summary>The groups of a frontend. If the bridge also serves external clients, the external traffic policy may need an additional group.</summary>
 public static class FrontendGroups
 {
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend, ServiceScope scope)
     {
         ArgumentNullException.ThrowIfNull(frontend);
-        // A group has the same number and buckets by whichever address it is reached.
+        // A group has the same number and buckets regardless of the address by which it is reached.
         return IsExternal(frontend, scope)
             ? PoliciesOf(frontend, scope).SelectMany(
                 policy => ServiceGroups.For(frontend with { InternalPolicy = policy, Addresses = frontend.Addresses[..1] }))
@@ -20,7 +20,7 @@ public static class FrontendGroups
         ? ((IEnumerable<TrafficPolicy>)[frontend.InternalPolicy, TrafficPolicy.Cluster, frontend.ExternalPolicy]).Distinct().Order()
         : ServiceGroups.PoliciesOf(frontend);
 
-    /// <summary>Whether it has places besides its ClusterIP.</summary>
+    /// <summary>Whether the frontend has a node port or an address besides its ClusterIP.</summary>
     public static bool IsExternal(ServiceFrontend frontend) => frontend.NodePort != 0 || frontend.Addresses.Length > 1;
 
     private static bool IsExternal(ServiceFrontend frontend, ServiceScope scope) => scope == ServiceScope.All && IsExternal(frontend);

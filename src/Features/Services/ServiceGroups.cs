@@ -7,34 +7,34 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Services;
 
 /// <summary>The select groups that choose Services' endpoints: one for each frontend and traffic policy that is in use.</summary>
-/// <remarks>Only they depend on who serves a Service, so a changed endpoint changes no flow, unless clients keep their endpoint.</remarks>
+/// <remarks>Only the groups depend on a Service's endpoints, so an endpoint change modifies no flow, except with session affinity.</remarks>
 public static class ServiceGroups
 {
-    // A group's number: the frontend's id, then the policy, then the part of a group that no message could hold.
+    // A group's number: the frontend's id, then the policy, then the part index of a group that is too large for one message.
     private const int PolicyBit = 20, PartBits = 21;
 
     /// <summary>
-    /// The most buckets of a group: 520 of 80 bytes. A larger group is one of parts, and each of these has more than 256 buckets. Open vSwitch then chooses by
-    /// another hash than among the parts; by the same one, most endpoints would never be chosen.
+    /// The maximum buckets in a group: 520 of 80 bytes. A larger group is split into parts, each with more than 256 buckets. Open vSwitch then uses a different
+    /// hash within a part than among the parts; with the same hash, most endpoints would never be chosen.
     /// </summary>
     private const int MaxBuckets = 520;
 
-    // Up to so many hash values, a datapath flow of Open vSwitch serves all connections with the same one.
+    // Up to this many hash values, one Open vSwitch datapath flow serves all connections with the same value.
     private const int HashValues = 128;
 
-    /// <summary>reg0[6]: the Service has no endpoint, so the host is to refuse the connection.</summary>
+    /// <summary>reg0[6]: the Service has no endpoint, so the host must reject the connection.</summary>
     public static Subfield Refused { get; } = OxmField.Registers[0][6, 6];
 
-    /// <summary>reg9: the number of the endpoint that the client keeps; 0: none.</summary>
+    /// <summary>reg9: the number of the client's session affinity endpoint; 0: none.</summary>
     public static Subfield KeptEndpoint { get; } = OxmField.Registers[9].All;
 
-    /// <summary>The highest bit of <see cref="KeptEndpoint"/>, which each number has.</summary>
+    /// <summary>The highest bit of <see cref="KeptEndpoint"/>, which is set in every endpoint number.</summary>
     public static Subfield IsKept { get; } = OxmField.Registers[9][31, 31];
 
     /// <summary>Looks the connection up in its network, whose zone is in reg3, as <see cref="PipelineTable.Conntrack"/> does.</summary>
     public static FlowAction Track { get; } = FlowAction.Ct(zoneField: OxmField.Registers[3][0, 15], table: (byte)PipelineTable.ConntrackState);
 
-    /// <summary>Which endpoints pods get at an address: those that the traffic policy for clients inside of the cluster names.</summary>
+    /// <summary>The traffic policy that applies to pods and other in-cluster clients at an address of this kind.</summary>
     public static TrafficPolicy PolicyOf(ServiceFrontend frontend, ServiceAddressKind kind) =>
         kind == ServiceAddressKind.Cluster ? frontend.InternalPolicy : TrafficPolicy.Cluster;
 
@@ -43,7 +43,7 @@ public static class ServiceGroups
 
     public static uint IdOf(ServiceFrontend frontend, TrafficPolicy policy) => frontend.Id | (policy == TrafficPolicy.Local ? 1u << PolicyBit : 0);
 
-    /// <summary>Whether a group has the form of those made here, of whatever Service.</summary>
+    /// <summary>Whether a group has the structure of a Service group, for any Service.</summary>
     public static bool IsOne(GroupDescription group)
     {
         ArgumentNullException.ThrowIfNull(group);
@@ -57,7 +57,7 @@ public static class ServiceGroups
         });
     }
 
-    /// <summary>Whether Open vSwitch itself has added a flow, for a client that keeps its endpoint.</summary>
+    /// <summary>Whether Open vSwitch has learned the flow for session affinity.</summary>
     public static bool IsLearned(Flow flow)
     {
         ArgumentNullException.ThrowIfNull(flow);
@@ -65,7 +65,7 @@ public static class ServiceGroups
             && Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == ServicesFeature.FlowKind;
     }
 
-    /// <summary>The frontend's groups, each before those that lead to it.</summary>
+    /// <summary>The frontend's groups, each before the groups that refer to it.</summary>
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend)
     {
         ArgumentNullException.ThrowIfNull(frontend);
@@ -77,8 +77,8 @@ public static class ServiceGroups
         table: (byte)PipelineTable.EndpointConntrack, nat: NatAction.Dst(endpoint.Address.ToNet(), portMin: endpoint.Port));
 
     /// <summary>
-    /// Gives each endpoint a number that depends on its address and port, so that others may come and go. If two come to the same one, which is one case in
-    /// 2^31, the later one gets the next.
+    /// Derives each endpoint's number from its address and port, so that it is stable when other endpoints change. On a collision, which has a probability of 1
+    /// in 2^31, the later endpoint gets the next number.
     /// </summary>
     public static IEnumerable<(uint Number, ServiceEndpoint Endpoint)> Number(ImmutableArray<ServiceEndpoint> endpoints)
     {
@@ -135,8 +135,8 @@ public static class ServiceGroups
         };
 
     /// <summary>
-    /// A group that chooses each with the same probability, or nearly. Open vSwitch shares out the next higher power of two of hash values. So of 12 buckets
-    /// with equal weights, four would get two of 16 and the others one. A further bucket of a small weight makes it share out more of them.
+    /// A group that chooses each bucket with nearly equal probability. Open vSwitch rounds the number of hash values up to a power of two, so of 12 buckets
+    /// with equal weights, four would get two of 16 values and the others one. An extra bucket with a small weight makes it use more hash values.
     /// </summary>
     private static GroupDescription ByConnection(uint id, ImmutableArray<ActionList> choices)
     {

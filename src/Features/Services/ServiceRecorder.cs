@@ -7,14 +7,14 @@ namespace Fabric.Services;
 /// <summary>Appends to the journal of Services. It decides nothing and has no state: the fold over that journal is <see cref="ServiceState"/>.</summary>
 public sealed class ServiceRecorder : IEntity<ServiceRecorder.State>
 {
-    /// <param name="Change">Null: the answer only tells that all earlier commands are finished.</param>
+    /// <param name="Change">Null: the reply only confirms that all earlier commands have finished.</param>
     public sealed record Record(ServicesChanged? Change) : ICommand;
 
     public sealed record State;
 
     public string Kind => ServiceEvents.Kind;
 
-    // A failed append leaves no gap to record: the writer's next event is the difference to what the journal has.
+    // A failed append leaves no gap to record: the writer's next event is the difference from the journal's state.
     public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "left-out/1";

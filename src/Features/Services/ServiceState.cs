@@ -9,9 +9,9 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>What a node serves for the cluster's Services: the fold over the node's <see cref="ServicesChanged"/>.</summary>
+/// <summary>A node's Service state: the fold over the node's <see cref="ServicesChanged"/>.</summary>
 /// <remarks>
-/// A value that later ones share most of their memory with. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
+/// Immutable, and shares most of its memory with later states. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
 /// </remarks>
 public sealed class ServiceState : IServiceProxyState
 {
@@ -34,22 +34,22 @@ public sealed class ServiceState : IServiceProxyState
 
     public static ServiceState Empty { get; } = new(0, frontends: null);
 
-    /// <summary>The last event that is in it.</summary>
+    /// <summary>The last event that the state includes.</summary>
     public long SequenceNr { get; }
 
-    /// <summary>For whom the node's flows translate connections to these Services.</summary>
+    /// <summary>The clients for which the node's flows translate connections to these Services.</summary>
     public ServiceScope Scope { get; init; }
 
     /// <summary>Whether the cluster's Services have been read. Until then, an address that is not here may be a Service's.</summary>
     public bool AreRead { get; init; }
 
-    /// <summary>The id that was given last. The next free one after it is given next, so that a freed one rests as long as possible.</summary>
+    /// <summary>The last assigned id. The next free id after it is assigned next, so that a released id is reused as late as possible.</summary>
     public uint LastId { get; init; }
 
-    /// <summary>All of them, in the order of their ids.</summary>
+    /// <summary>All frontends, sorted by id.</summary>
     public IEnumerable<ServiceFrontend> Frontends => _pages.Where(page => page is not null).SelectMany(page => page!).OfType<ServiceFrontend>();
 
-    // It has a journal of its own, because endpoints change all day. A reader of both journals puts it into the node's state.
+    // It has its own journal, because endpoints change constantly. A reader of both journals adds it to the node's state.
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) => this;
@@ -57,7 +57,7 @@ public sealed class ServiceState : IServiceProxyState
     /// <summary>The frontend with this id; null: there is none.</summary>
     public ServiceFrontend? Find(uint id) => id / PageSize < _pages.Length ? _pages[(int)(id / PageSize)]?[id % PageSize] : null;
 
-    /// <summary>What differs from an earlier state, or any other one: the frontends that came, went or changed, in the order of their ids.</summary>
+    /// <summary>The frontends that were added, removed or changed compared with another state, usually an earlier one, sorted by id.</summary>
     /// <remarks><see cref="Scope"/> and <see cref="AreRead"/> are for the caller to compare.</remarks>
     public IEnumerable<FrontendChange> ChangesSince(ServiceState before)
     {
@@ -82,15 +82,15 @@ public sealed class ServiceState : IServiceProxyState
         return With(sequenceNr, [.. e.Frontends, .. changed], e.Removed, e.Scope ?? Scope, e.AreRead ?? AreRead);
     }
 
-    /// <summary>The same, but for these frontends.</summary>
+    /// <summary>Returns the state with these frontends changed and removed.</summary>
     public ServiceState With(ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed) =>
         changed.IsEmpty && removed.IsEmpty ? this : With(SequenceNr, changed, removed, Scope, AreRead);
 
     public ServiceState With(ServiceScope scope, bool areRead) =>
         (scope, areRead) == (Scope, AreRead) ? this : With(SequenceNr, [], [], scope, areRead);
 
-    /// <summary>The events by which this state follows from an earlier one; none if the two are equal.</summary>
-    /// <param name="because">The objects' changes that led to it, as a sentence.</param>
+    /// <summary>The events that turn an earlier state into this one; none if the two are equal.</summary>
+    /// <param name="because">The object changes that caused it, as a sentence.</param>
     /// <param name="mostEndpoints">A large change is several events, so that none keeps the journal and its readers busy for long.</param>
     public IEnumerable<ServicesChanged> EventsSince(ServiceState before, string because, int mostEndpoints = 2000)
     {
@@ -105,7 +105,7 @@ public sealed class ServiceState : IServiceProxyState
             next = next.With(change.Old, change.New);
             size += change.New is null ? 1 : change.New.IsSameButEndpoints(change.Old) ? next.Endpoints[^1].Size : 10 + change.New.Endpoints.Length;
         }
-        // Only with the last one everything has been read.
+        // Only the last event may mark the Services as completely read.
         next = next with { Scope = Scope == before.Scope ? null : Scope, AreRead = AreRead == before.AreRead ? null : AreRead };
         if (!next.IsEmpty)
             yield return next;
@@ -158,7 +158,7 @@ public sealed class ServiceState : IServiceProxyState
 /// <param name="New">Null: it is gone.</param>
 public readonly record struct FrontendChange(ServiceFrontend? Old, ServiceFrontend? New);
 
-/// <summary>Keeps the fold over a journal of Services as snapshots in it. Their sequence numbers are orderings.</summary>
+/// <summary>Stores the state of a Services journal as snapshots in that journal. Their sequence numbers are orderings.</summary>
 public static class ServiceStateSnapshot
 {
     public const string Manifest = "service-state/1";
@@ -182,8 +182,7 @@ public static class ServiceStateSnapshot
     }
 
     /// <summary>
-    /// Writes the state piece by piece, each when the next element is asked for. 100,000 endpoints take a tenth of a second, in which an event loop would do
-    /// nothing else.
+    /// Writes the state incrementally, one chunk per enumerated element. 100,000 endpoints take a tenth of a second, which would block the event loop.
     /// </summary>
     public static IEnumerable<int> Write(ServiceState state, IBufferWriter<byte> output)
     {
@@ -208,7 +207,7 @@ public static class ServiceStateSnapshot
         writer.WriteEndObject();
     }
 
-    /// <exception cref="JsonException">It is no such state.</exception>
+    /// <exception cref="JsonException">The payload is not a valid state.</exception>
     public static ServiceState Read(ReadOnlySpan<byte> payload) =>
         JsonSerializer.Deserialize(payload, ServiceStateJson.Default.ServiceState) ?? throw new JsonException("it is null");
 }

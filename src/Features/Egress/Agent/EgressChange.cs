@@ -5,29 +5,29 @@ using Fabric.Messages;
 namespace Fabric.Egress.Agent;
 
 /// <summary>An egress object as a node knows it.</summary>
-/// <param name="Pods">Whom it selects.</param>
-/// <param name="Since">Of two objects that select a pod, the earlier one counts.</param>
+/// <param name="Pods">The pods that it selects.</param>
+/// <param name="Since">If two objects select a pod, the older one wins.</param>
 public sealed record EgressObject(EgressPath Way, PodScope Pods, DateTimeOffset Since);
 
-/// <summary>What a node knows of the cluster.</summary>
-/// <param name="Services">Addresses of Services, in order, which are not outside.</param>
+/// <summary>The cluster's egress objects and LoadBalancer IPs, as known to a node.</summary>
+/// <param name="Services">The LoadBalancer IPs, sorted. They are not external destinations.</param>
 public sealed record EgressObjects(ImmutableArray<EgressObject> All, ImmutableArray<IpAddress> Services);
 
-/// <summary>Finds out what the cluster's egress objects mean for a node's pods.</summary>
+/// <summary>Evaluates the cluster's egress objects for a node's pods.</summary>
 internal static class EgressChange
 {
-    /// <summary>What has to be journalled to get from a state to the present one; it may be empty.</summary>
+    /// <summary>The event that brings a state up to date; it may be empty.</summary>
     /// <param name="pods">The pods that are attached.</param>
     /// <remarks>
-    /// All that is known of the pods comes with the first object in one event: a pod that is in no event would be cut off. What was known of a pod holds
-    /// while its labels are not known.
+    /// The first object and the results for all pods are recorded in one event, because a pod that is in no event would lose its egress traffic. A pod keeps
+    /// its previous result while its labels are unknown.
     /// </remarks>
     public static EgressChanged From(EgressState state, EgressObjects cluster, ImmutableArray<PodRef> pods, IPodLabels labels)
     {
         var objects = cluster.All;
         ImmutableArray<EgressPath> ways = [.. objects.Select(o => o.Way).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
         ImmutableArray<EgressNumber> removed = [.. state.Ways.Keys.Except(objects.Select(o => o.Way.Number))];
-        // Without an object nobody asks for pods.
+        // Without an egress object, no pod needs to be evaluated.
         ImmutableArray<PodEgress> judged =
             objects.IsEmpty ? [] : [.. pods.Select(p => Judge(p, objects, labels)).OfType<PodEgress>().Where(p => p != state.Of(p.Pod))];
         var present = objects.IsEmpty ? [] : pods.Select(p => p.ToString()).ToHashSet(StringComparer.Ordinal);
@@ -52,7 +52,7 @@ internal static class EgressChange
         : "Services have other addresses";
 }
 
-/// <summary>Knows the labels of this node's pods. Used on the event loop.</summary>
+/// <summary>Provides the labels of this node's pods. Used on the event loop.</summary>
 internal interface IPodLabels
 {
     /// <summary>The labels of exactly this pod and of its namespace, as selectors see them; null while they are not known.</summary>

@@ -7,10 +7,10 @@ using Fabric.Messages;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Keeps the journal's <see cref="EgressState"/> equal to what the cluster's egress objects mean for this node's pods.</summary>
+/// <summary>Keeps the journal's <see cref="EgressState"/> in sync with the cluster's egress objects and this node's pods.</summary>
 /// <remarks>
-/// The flows follow from the journal, so what was true last holds without the store, without the API and after a restart. While the cluster has no egress
-/// object, this costs nothing. Lives on the event loop.
+/// The flows are derived from the journal, so the last known state stays in effect without the store, without the API and after a restart. While the cluster
+/// has no egress object, this costs nothing. Lives on the event loop.
 /// </remarks>
 /// <param name="fold">Loaded.</param>
 public sealed class EgressFollower(
@@ -23,22 +23,22 @@ public sealed class EgressFollower(
 
     private readonly AsyncSignal _wake = new();
 
-    /// <summary>Pods that leave the cluster another way, once the flows say so.</summary>
+    /// <summary>Pods whose egress path changes as soon as the flows are updated.</summary>
     private readonly Queue<(long Ordering, ImmutableArray<IpAddress> Addresses)> _moved = [];
 
-    /// <summary>Pods that have been told that an object can do nothing for them.</summary>
+    /// <summary>Pods that have been warned that their egress object has no effect on them.</summary>
     private readonly HashSet<PodEgress> _told = [];
 
     private string? _fault;
 
-    /// <summary>Receives the addresses of pods whose connections the host is to forget.</summary>
-    /// <remarks>The host translates a connection once. Before the flows lead its packets another way, they would only make it anew as it was.</remarks>
+    /// <summary>Receives the addresses of pods whose conntrack entries the host must delete.</summary>
+    /// <remarks>The host translates a connection only once. If its entry were deleted before the flows change, the next packet would recreate it.</remarks>
     public Action<ImmutableArray<IpAddress>> Moved { get; init; } = _ => { };
 
-    /// <summary>Receives each pod that an object selects and that has no way out of the cluster, with a sentence for people.</summary>
+    /// <summary>Receives each selected pod that has no route out of the cluster, with a message for the user.</summary>
     public Action<PodRef, string> Confined { get; init; } = (_, _) => { };
 
-    /// <summary>Tells how far ports and flows follow the journal.</summary>
+    /// <summary>Reports the journal position up to which ports and flows have been reconciled.</summary>
     public void Reconciled(long ordering)
     {
         while (_moved.TryPeek(out var next) && next.Ordering <= ordering)
@@ -64,10 +64,10 @@ public sealed class EgressFollower(
         while (true)
         {
             await _wake.WaitAsync(cancellationToken);
-            // Until the cluster's streams have been read to their ends, what is missing would look like what is gone.
+            // Until the cluster's streams have been read completely, unread objects would look deleted.
             if (cluster.Read() is not { } objects)
                 continue;
-            // Each event of the node comes here, those of an ADD too. An append of unknown outcome is settled first.
+            // Every node event reaches this point, including those of a CNI ADD. An append with an unknown outcome is resolved first.
             if (objects.All.IsEmpty && _journal.State.IsEmpty && _fault is null)
             {
                 pods.Need([]);
@@ -76,8 +76,7 @@ public sealed class EgressFollower(
             var (before, attached, confined) = (_journal.State, Attached(), ConfinedPods());
             pods.Need(objects.All.IsEmpty ? [] : [.. attached, .. confined]);
             Tell(confined, objects.All);
-            // With the first object, a pod of which nothing is known would be cut off. All have left under this node's address so far, and go on so for a
-            // moment.
+            // The first object would cut off pods with unknown labels. All pods have used this node's address so far, and keep it until the labels are known.
             if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.Know(attached))
                 continue;
             var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
@@ -98,7 +97,7 @@ public sealed class EgressFollower(
         .. fold.State.Ports.Values.Where(p => p.Request is { Virtual: null, UserBridge: null }).Select(p => p.Request!.Pod).OfType<PodRef>().Distinct(),
     ];
 
-    /// <summary>The pods that are on virtual networks alone.</summary>
+    /// <summary>The pods that are only on virtual networks.</summary>
     private ImmutableArray<PodRef> ConfinedPods() =>
     [
         .. fold.State.Ports.Values.Where(p => p.Request?.Pod is not null).GroupBy(p => p.Request!.Pod!)

@@ -15,10 +15,10 @@ namespace Fabric.Egress.Agent;
 
 internal static class EgressParts
 {
-    /// <summary>The reason of the Event on a pod for which an egress object can do nothing.</summary>
+    /// <summary>The Event reason for a pod on which an egress object has no effect.</summary>
     private const string PodConfined = "FabricNoEgress";
 
-    /// <summary>Under which addresses this node's pods leave the cluster.</summary>
+    /// <summary>Manages the egress IPs of this node's pods.</summary>
     public static IServiceCollection AddEgress(this IServiceCollection services) => services
         .AddClusterStream(Egresses.Stream)
         .AddSingleton<Func<SingletonTerm, IAddressClaimSource>>(s => term =>

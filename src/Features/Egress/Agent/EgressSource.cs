@@ -9,14 +9,14 @@ namespace Fabric.Egress.Agent;
 /// <summary>The cluster's egress objects as this node knows them. Used on the event loop.</summary>
 public interface IEgressSource
 {
-    /// <summary>Raised after each change of what <see cref="Read"/> gives.</summary>
+    /// <summary>Raised after each change of the result of <see cref="Read"/>.</summary>
     ChangeSignal Changes { get; }
 
-    /// <summary>All of them; null until that is known.</summary>
+    /// <summary>All egress objects; null until they have been read.</summary>
     EgressObjects? Read();
 }
 
-/// <summary>Puts together what the cluster's streams say: whom an object selects, which addresses it has, and which nodes have these.</summary>
+/// <summary>Combines the cluster's streams: which pods an object selects, which addresses it has, and which nodes hold them.</summary>
 internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, ClusterAssignments cluster) : IEgressSource
 {
     private static readonly EgressObjects s_none = new([], []);

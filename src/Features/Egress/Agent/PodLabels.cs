@@ -9,8 +9,8 @@ using Fabric.Messages;
 namespace Fabric.Egress.Agent;
 
 /// <summary>The labels of this node's pods and of namespaces, from the Kubernetes API. Lives on the event loop.</summary>
-/// <remarks>Nothing is asked while nobody needs them. The pods come from the watch that the agent has anyway.</remarks>
-/// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+/// <remarks>The API is not queried until labels are needed. The pods come from the agent's existing watch.</remarks>
+/// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
 public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider time, AgentLog log, Func<double> jitter) : IPodLabels
 {
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
@@ -19,13 +19,13 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log.Warn, jitter)
     { TakesCached = true };
 
-    /// <summary>What the API has answered for pods that the watch does not bring.</summary>
+    /// <summary>The API's responses for pods that the watch does not deliver.</summary>
     private readonly Dictionary<PodRef, PodSummary> _asked = [];
 
     private readonly ChangeSignal _needs = new();
     private ImmutableHashSet<PodRef> _needed = [];
 
-    /// <summary>Says of which pods the labels are to be known.</summary>
+    /// <summary>Sets the pods whose labels are needed.</summary>
     public void Need(ImmutableArray<PodRef> pods)
     {
         if (_needed.SetEquals(pods))
@@ -46,8 +46,8 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
             : null;
     }
 
-    /// <summary>Follows them, as long as they are needed, until cancelled.</summary>
-    /// <param name="changed">Called when something may have become known, or has changed.</param>
+    /// <summary>Watches the labels, once they are needed, until cancelled.</summary>
+    /// <param name="changed">Called when labels may have become known or changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
         known.Changed += Tell;
@@ -67,7 +67,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
     private PodSummary? Find(PodRef pod) =>
         known.Find(pod.Namespace, pod.Name) is { } watched && watched.IsFor(pod) ? watched : _asked.GetValueOrDefault(pod);
 
-    /// <summary>Once they were needed, they are followed on: an object that was deleted is often made anew.</summary>
+    /// <summary>Once started, the namespace watch keeps running, because a deleted object is often recreated.</summary>
     private async Task FollowNamespacesAsync(CancellationToken cancellationToken)
     {
         while (_needed.IsEmpty)
@@ -75,7 +75,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         await _namespaces.RunAsync(cancellationToken);
     }
 
-    /// <summary>Asks for pods that the watch does not bring, until they are known. A container may have no Pod.</summary>
+    /// <summary>Fetches the pods that the watch does not deliver, until they are known. A container may have no Pod.</summary>
     private async Task AskAsync(Action changed, CancellationToken cancellationToken)
     {
         var backoff = new Backoff(MaxPause);

@@ -5,11 +5,11 @@ using Fabric.Messages;
 
 namespace Fabric.Egress;
 
-/// <summary>A change of how a node's pods leave the cluster: under which egress objects' addresses, and which nodes have these.</summary>
-/// <param name="Because">What led to it, as a sentence: "EgressAddress billing changed".</param>
-/// <param name="Ways">New objects, and changed ones under the number that they had.</param>
+/// <summary>A change of the egress IPs that a node's pods use, or of the nodes that hold them.</summary>
+/// <param name="Because">The cause, as a sentence: "EgressAddress billing changed".</param>
+/// <param name="Ways">New and changed objects. A changed object keeps its number.</param>
 /// <param name="RemovedWays">Objects that are gone.</param>
-/// <param name="Pods">What now holds for these pods.</param>
+/// <param name="Pods">The new egress settings of these pods.</param>
 /// <param name="FreedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
     [property: Redact(Sensitive.Description)] string Because,
@@ -19,7 +19,7 @@ public sealed record EgressChanged(
     [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
-    /// All addresses of Services that the cluster has given, in order. They are not outside, and the pods' own node leads there. Null if they have not changed.
+    /// All allocated LoadBalancer IPs, sorted. They are not external destinations, and the pod's own node forwards to them. Null if unchanged.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<IpAddress>? Services { get; init; }
@@ -32,7 +32,7 @@ public sealed record EgressChanged(
     [JsonIgnore]
     public bool IsEmpty => Ways.IsEmpty && RemovedWays.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty && Services is null;
 
-    /// <summary>The flows of an object follow from these events themselves, so they bring the text of the flows' cause.</summary>
+    /// <summary>An object's flows are derived directly from these events, so the events carry the text of the flows' cause.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts =>
         [.. Ways.Select(w => w.Owner).Append(Source).Select(CauseSet.Of).Select(cause => (cause.Id, cause.Text))];
@@ -50,13 +50,13 @@ public sealed record EgressChanged(
 
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
-/// <param name="Exits">One for each family of which it has an address. In another family its pods do not leave.</param>
+/// <param name="Exits">One for each family in which it has an address. Its pods' egress traffic of another family is dropped.</param>
 public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";
 
-    /// <summary>Whose the object's flows are.</summary>
+    /// <summary>The owner of the object's flows.</summary>
     [JsonIgnore]
     public PersistenceId Owner => new(OwnerKind, Name);
 
@@ -71,16 +71,16 @@ public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive
         $"EgressAddress {Name} {(Exits.IsEmpty ? "has no address" : $"leaves under {string.Join(" and ", Exits)}")}";
 }
 
-/// <summary>An address under which pods leave the cluster.</summary>
-/// <param name="Node">Who has it now; null: nobody, so the pods are cut off from the outside.</param>
+/// <summary>An egress IP and its node.</summary>
+/// <param name="Node">The node that holds it now; null: none, so the pods' egress traffic is dropped.</param>
 public sealed record EgressExit(
     IpAddress Address, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node)
 {
     public override string ToString() => $"{Address} {(Node is { } node ? $"at node {node}" : "at no node")}";
 }
 
-/// <summary>By which egress object a pod of the node leaves the cluster.</summary>
-/// <param name="Number">Null: no object selects it, and it leaves under its node's address.</param>
+/// <summary>The egress object that applies to a pod on this node.</summary>
+/// <param name="Number">Null: no object selects the pod, and it uses its node's address.</param>
 public sealed record PodEgress(
     PodRef Pod, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] EgressNumber? Number)
 {

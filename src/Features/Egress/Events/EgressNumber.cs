@@ -5,8 +5,8 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>
-/// The number of an EgressAddress object in the cluster. It is on the wire: a pod's packet to the outside has it in the tunnel's key when it goes to the
-/// node that holds the object's address.
+/// The cluster-wide number of an EgressAddress object. It appears on the wire: a pod's egress packets carry it in the tunnel key on their way to the node that
+/// holds the egress IP.
 /// </summary>
 [JsonConverter(typeof(ParsableJsonConverter<EgressNumber>))]
 public readonly record struct EgressNumber : IComparable<EgressNumber>, IComparable, ITextValue<EgressNumber>
@@ -25,7 +25,7 @@ public readonly record struct EgressNumber : IComparable<EgressNumber>, ICompara
 
     public ushort Value { get; }
 
-    /// <summary>The tunnel's key of packets to the outside.</summary>
+    /// <summary>The tunnel key of egress packets.</summary>
     public Vni Key => new(EgressLayout.AnswerKey.Value | Value);
 
     public static EgressNumber Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) =>

@@ -57,7 +57,7 @@ public static class EgressProperties
 
     extension(PortEntry port)
     {
-        /// <summary>The EgressAddress by which the pod leaves the cluster; null: it leaves under its node's address.</summary>
+        /// <summary>The EgressAddress that applies to the pod; null: the pod uses its node's address.</summary>
         public EgressPath? Egress => OfPort.Of(port);
     }
 }

@@ -25,21 +25,21 @@ internal sealed class EgressTrace : ITraceStep
         _ => reply,
     };
 
-    /// <summary>The object by which a packet leaves the cluster that a node hands to its host; null: none.</summary>
+    /// <summary>Describes the egress IP of a packet that a node passes to its host; null: it has none.</summary>
     private static string? ToHost(PastNode node, Packet packet)
     {
         var sender = (ulong)packet[OxmField.EthSrc];
         return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? Words(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
-    /// <summary>The same of a packet that a node sends to the one with the object's address.</summary>
+    /// <summary>The same for a packet that a node sends to the node that holds the egress IP.</summary>
     private static string? ToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];
         return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? Words(node, (ushort)(key & EgressNumber.Max), packet) : null;
     }
 
-    /// <summary>Why a pod does not leave the cluster, if a flow of egress objects drops its packet; else null.</summary>
+    /// <summary>Why an egress flow drops a pod's packet; null if no egress flow drops it.</summary>
     private static string? Refusal(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
     {
         if (dropped.Flow is not { } flow || !Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != EgressFeature.FlowKind)

@@ -10,17 +10,17 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The API server's endpoints as the node's journal of Services has them.</summary>
-/// <remarks>The Service by which pods reach it may be one that only this agent serves. Any thread.</remarks>
+/// <summary>The API server's endpoints as recorded in the node's Services journal.</summary>
+/// <remarks>This agent may be the only proxy for the Service by which pods reach the API server. Any thread.</remarks>
 /// <param name="nodeJournal">The path of the node's journal, which need not exist.</param>
 internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
 {
-    /// <summary>Asked again and again while no server answers, and the journal may be large.</summary>
+    /// <summary>The endpoints are requested repeatedly while no server responds, and the journal may be large.</summary>
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
 
     private (ImmutableArray<IPEndPoint> Servers, long At)? _read;
 
-    /// <returns>Nothing if the journal does not know any.</returns>
+    /// <returns>Empty if the journal records no endpoints.</returns>
     public async Task<ImmutableArray<IPEndPoint>> ReadAsync(CancellationToken cancellationToken)
     {
         if (_read is not { } read || time.GetElapsedTime(read.At) >= ReadAgainAfter)
@@ -28,7 +28,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
         return read.Servers;
     }
 
-    /// <summary>The place with these endpoints behind the address that it was configured with.</summary>
+    /// <summary>Returns the API connection settings with these endpoints as the servers behind the configured address.</summary>
     public KubernetesPlace Behind(KubernetesPlace place) => place with { Servers = ReadAsync };
 
     private async Task<ImmutableArray<IPEndPoint>> ReadJournalAsync(CancellationToken cancellationToken)
@@ -41,7 +41,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
-            // Whoever needs the journal itself says what is wrong with it.
+            // The components that depend on the journal report its errors.
             return [];
         }
     }

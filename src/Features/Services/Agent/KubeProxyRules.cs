@@ -8,7 +8,7 @@ using Fabric.Linux.Route;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// Looks for rules of kube-proxy on a node whose Services the bridge serves. It keeps them up to date as long as it runs, and leaves them behind.
+/// Detects kube-proxy's rules on a node whose Services the bridge serves. kube-proxy updates them while it runs, and leaves them behind when it stops.
 /// </summary>
 /// <param name="find">As <see cref="Find"/>; called on any thread.</param>
 internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, AgentLog log)
@@ -17,10 +17,10 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, Agen
 
     private const string NatChain = "KUBE-SERVICES";
 
-    // Why they could not be looked for the last time.
+    // Why the last check failed.
     private string? _obstacle;
 
-    /// <summary>Which rules there are, what they do, and what removes them; null if there are none.</summary>
+    /// <summary>Describes the rules found, their effect, and how to remove them; null if there are none.</summary>
     public string? Fault { get; private set; }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -42,7 +42,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, Agen
         }
     }
 
-    /// <summary>The commands that remove what is there of kube-proxy in this network namespace, in whichever of its modes; null if there is nothing.</summary>
+    /// <summary>The commands that remove kube-proxy's rules, of any proxy mode, from this network namespace; null if there are none.</summary>
     public static string? Find()
     {
         var commands = new List<string>();
@@ -69,7 +69,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, Agen
     private static string OfIptables(string variant) => string.Join("; ",
         new[] { "iptables", "ip6tables" }.Select(tool => $"{tool}-{variant}-save | grep -v KUBE- | {tool}-{variant}-restore"));
 
-    /// <summary>Asks for the rules as iptables-legacy does. Asking for a table that is not there would make the kernel load it.</summary>
+    /// <summary>Reads the rules as iptables-legacy does. Querying a table that does not exist would make the kernel load it.</summary>
     private static bool IsInLegacyTables()
     {
         const string names = "/proc/thread-self/net/ip_tables_names";

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>In place of <see cref="ServiceFollower"/> where no Services are served: says so in the journal that an earlier agent has left.</summary>
+/// <summary>Replaces <see cref="ServiceFollower"/> when Services are off, and records that in the journal left by an earlier agent.</summary>
 internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time, AgentLog log)
     : IAgentPart
 {

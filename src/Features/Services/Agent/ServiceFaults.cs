@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Says on Services what is wrong with them and their EndpointSlices, by an Event.</summary>
-/// <remarks>All agents find the same, so only the one with the singletons says it. Lives on the event loop.</remarks>
+/// <summary>Reports the problems of a Service and its EndpointSlices as an Event on the Service.</summary>
+/// <remarks>All agents find the same problems, so only the leader reports them. Lives on the event loop.</remarks>
 /// <param name="problems">By <c>namespace/name</c>.</param>
-/// <param name="isSpeaker">Whether this agent is the one to say it.</param>
+/// <param name="isSpeaker">Whether this agent is the one that reports them.</param>
 internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IReadOnlyDictionary<string, ImmutableArray<ServiceProblem>>> problems,
     Func<bool> isSpeaker, TimeProvider time, AgentLog log)
 {
@@ -20,7 +20,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
     private readonly Dictionary<string, string> _said = new(StringComparer.Ordinal);
     private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
-    /// <summary>Says what is wrong until cancelled.</summary>
+    /// <summary>Reports problems until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
         _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
 

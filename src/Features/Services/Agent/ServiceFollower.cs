@@ -10,20 +10,20 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Keeps what the node serves for the cluster's Services as the API says.</summary>
+/// <summary>Keeps the node's Service state in sync with the Kubernetes API.</summary>
 /// <remarks>
-/// What was true last holds without the API and after a restart. Nothing is compared before the API has told all Services and EndpointSlices once: what has
-/// not been read yet would look like what is gone. Lives on the event loop.
+/// The last known state stays in effect without the API and after a restart. Nothing is compared until all Services and EndpointSlices have been listed once,
+/// because unread objects would look deleted. Lives on the event loop.
 /// </remarks>
 internal sealed class ServiceFollower : IAgentPart, IStatusSource
 {
-    /// <summary>How long the start waits for the Node object, whose zone decides which endpoints are near.</summary>
+    /// <summary>How long startup waits for the Node object, whose zone determines the preferred endpoints.</summary>
     private static readonly TimeSpan ZoneTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>What changes within this time is one event of the journal.</summary>
+    /// <summary>Changes within this interval are recorded as one journal event.</summary>
     private static readonly TimeSpan RecordEvery = TimeSpan.FromSeconds(1);
 
-    /// <summary>Services that are looked at in one turn of the event loop.</summary>
+    /// <summary>The number of Services processed in one turn of the event loop.</summary>
     private const int ServicesPerTurn = 200;
 
     private const int MaxReasons = 5;
@@ -48,15 +48,15 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private Informer<ServiceObject, ServiceDefinition?>? _objects;
     private Informer<EndpointSliceObject, SliceDefinition?>? _slices;
 
-    /// <summary>What the journal has been told last.</summary>
+    /// <summary>The state last written to the journal.</summary>
     private ServiceState? _recorded;
 
     private string? _fault;
 
     /// <param name="fold">Loaded.</param>
     /// <param name="open">Opens the journal.</param>
-    /// <param name="isSingleton">Whether the cluster's singletons run on this node. It speaks for all agents.</param>
-    /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+    /// <param name="isSingleton">Whether this node is the leader, which reports on behalf of all agents.</param>
+    /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
     public ServiceFollower(IKubernetesApi api, OwnNode own, NodeOptions options, NodeFold fold, Func<CancellationToken, Task<ServiceJournal>> open,
         Func<bool> isSingleton, TimeProvider time, AgentLog log, Func<double> jitter)
     {
@@ -98,7 +98,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private static string? ZoneOf(NodeObject? node) => node?.Metadata.Labels?.GetValueOrDefault("topology.kubernetes.io/zone");
 
-    /// <summary>Reads the EndpointSlices anew if the node comes into another zone, which hardly ever happens.</summary>
+    /// <summary>Rereads the EndpointSlices if the node moves to another zone, which is rare.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
         await _own.Changed.UntilAsync(() => _own.Current is not null, ZoneTimeout, _time, cancellationToken);
@@ -123,7 +123,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         }
     }
 
-    /// <param name="isNothing">Whether the object is gone, or there and not served: a pod's EndpointSlice stays while the pod is not ready.</param>
+    /// <param name="isNothing">Whether the object was deleted, or exists but is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
     private void Heard(string kind, ObjectKey key, bool isNothing, Action tell)
     {
         tell();
@@ -160,7 +160,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private async Task WriteAsync(CancellationToken cancellationToken)
     {
         var state = _fold.State.Services;
-        // What is heard while this is written, or is not in the state yet, is why the next event comes.
+        // Changes that arrive during this write, or are not in the state yet, remain as reasons for the next event.
         var (told, more) = _services.HasChanged ? (0, 0) : (_reasons.Count, _moreReasons);
         var because = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
             : !_journal.State.AreRead && state.AreRead ? "the cluster's Services have been read"

@@ -7,14 +7,14 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Records what the node serves for Services in a journal of its own. Lives on the event loop.</summary>
+/// <summary>Records the node's Service state in a separate journal. Lives on the event loop.</summary>
 /// <remarks>
-/// What the API says is recorded after it holds, so a slow or full disk keeps no endpoint from being replaced. What could not be written comes with the next
-/// event, because each one is the difference to what the journal has.
+/// Changes are recorded after they take effect, so a slow or full disk never delays an endpoint update. A change that could not be written is included in the
+/// next event, because each event is the difference from the journal's state.
 /// </remarks>
 internal sealed class ServiceJournal : IAsyncDisposable
 {
-    /// <summary>A snapshot follows when the events since the last one are as large as that, but at least this many bytes.</summary>
+    /// <summary>A snapshot is taken when the events since the last one reach its size, and at least this many bytes.</summary>
     private const int LeastBetweenSnapshots = 1 << 20;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
@@ -41,10 +41,10 @@ internal sealed class ServiceJournal : IAsyncDisposable
 
     public INodeJournal Events => _journal;
 
-    /// <summary>What the journal has.</summary>
+    /// <summary>The state recorded in the journal.</summary>
     public ServiceState State { get; private set; }
 
-    /// <summary>Opens the file. A damaged one is kept beside, and a new one is begun.</summary>
+    /// <summary>Opens the file. A corrupt file is set aside, and a new one is created.</summary>
     /// <exception cref="AgentException">It can't be opened, or only by a newer version.</exception>
     public static async Task<ServiceJournal> OpenAsync(
         StateDirectory directory, NodeOptions options, EntityHost host, HlcClock clock, TimeProvider time, AgentLog log,
@@ -67,9 +67,9 @@ internal sealed class ServiceJournal : IAsyncDisposable
         }
     }
 
-    /// <param name="journal">Is disposed of with this.</param>
+    /// <param name="journal">Disposed together with this object.</param>
     /// <param name="host">The node's entities, beside which <see cref="ServiceRecorder"/> runs.</param>
-    /// <param name="clock">The node's: with one clock, the two journals tell one history.</param>
+    /// <param name="clock">The node's clock. Sharing it orders the events of both journals consistently.</param>
     /// <exception cref="AgentException">It holds an event that only a newer version knows.</exception>
     /// <exception cref="JournalException">It is damaged.</exception>
     public static async Task<ServiceJournal> ReadAsync(
@@ -91,9 +91,9 @@ internal sealed class ServiceJournal : IAsyncDisposable
         }
     }
 
-    /// <summary>Records what the node serves.</summary>
+    /// <summary>Records the node's Service state.</summary>
     /// <param name="because">What has changed since the last call, as a sentence.</param>
-    /// <returns>Null; or why something is missing.</returns>
+    /// <returns>Null on success; otherwise why the write is incomplete.</returns>
     public async Task<string?> WriteAsync(ServiceState state, string because, CancellationToken cancellationToken)
     {
         try
@@ -121,7 +121,7 @@ internal sealed class ServiceJournal : IAsyncDisposable
         return _journal.DisposeAsync();
     }
 
-    /// <param name="change">Null only finds out whether the last change, whose outcome is unknown, is in the journal.</param>
+    /// <param name="change">Null only checks whether the last change, whose outcome is unknown, reached the journal.</param>
     private async Task<string?> AppendAsync(ServicesChanged? change)
     {
         _unconfirmed = change ?? _unconfirmed;
@@ -137,20 +137,20 @@ internal sealed class ServiceJournal : IAsyncDisposable
         return null;
     }
 
-    /// <summary>Stores a snapshot, and drops what is too old or too much.</summary>
+    /// <summary>Stores a snapshot, and drops events beyond the age or size limit.</summary>
     private async Task CompactAsync(CancellationToken cancellationToken)
     {
         var reading = _clock.Next();
         var payload = new ArrayBufferWriter<byte>();
         foreach (var _ in ServiceStateSnapshot.Write(State, payload))
         {
-            // Others on the event loop get their turns meanwhile.
+            // Lets other work on the event loop run in between.
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
         }
         await _journal.SaveSnapshotAsync(
             new Snapshot(ServiceStateSnapshot.Id, _ordering, ServiceStateSnapshot.Manifest, reading.Hlc, payload.WrittenMemory), cancellationToken);
-        // Compaction drops only events that a snapshot of their own stream covers. The fold's has all that is in them.
+        // Compaction drops only events covered by a snapshot of their own stream. The fold's snapshot has all their data.
         await _journal.SaveSnapshotAsync(new Snapshot(_stream, _sequenceNr, _recorder.StateManifest, reading.Hlc, "{}"u8.ToArray()), cancellationToken);
         (_bytesSince, _snapshotBytes) = (0, payload.WrittenCount);
         await _journal.CompactAsync(_retention, _ordering, null, reading.Wall, cancellationToken);

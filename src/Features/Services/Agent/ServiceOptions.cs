@@ -5,14 +5,14 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The options beside <see cref="NodeOptions.Services"/>.</summary>
-/// <param name="NodePortCidrs">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>
+/// <summary>The options other than <see cref="NodeOptions.Services"/>.</summary>
+/// <param name="NodePortCidrs">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
 /// <param name="HasLocalhostNodePorts">Whether the node also reaches them at 127.0.0.0/8.</param>
-/// <param name="MinConntrackEntries">The least size of the conntrack table with <see cref="ServiceScope.All"/>; 0 leaves its settings alone.</param>
-/// <param name="HealthAddress">Where load balancers ask for the node's health; null: nowhere.</param>
+/// <param name="MinConntrackEntries">The minimum conntrack table size with <see cref="ServiceScope.All"/>; 0 leaves its settings alone.</param>
+/// <param name="HealthAddress">The address for load balancers' health checks of the node; null: disabled.</param>
 public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool HasLocalhostNodePorts, int MinConntrackEntries, IPEndPoint? HealthAddress)
 {
-    /// <summary>That of kube-proxy, which cloud load balancers ask by default.</summary>
+    /// <summary>kube-proxy's health check port, which cloud load balancers probe by default.</summary>
     public const int HealthPort = 10256;
 
     public static OptionSpec[] Specs =>

@@ -35,7 +35,7 @@ internal static class ServiceParts
         .AddSingleton(RefusableKind.Of(ServiceObject.Resource))
         .AddStatus<ServiceFollower>();
 
-    /// <summary>Load balancers ask this node whether it takes connections, as they ask kube-proxy.</summary>
+    /// <summary>Responds to load balancers' health checks, as kube-proxy does.</summary>
     public static IServiceCollection AddServiceHealth(this IServiceCollection services, IPEndPoint address) => services.AddPart(s =>
     {
         var reconciler = s.GetRequiredService<Reconciler>();
@@ -47,7 +47,7 @@ internal static class ServiceParts
         .AddPart(s => s.Make<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
         .AddStatus<ApiServerAddressCheck>();
 
-    /// <summary>No Services: the host translates, by kube-proxy.</summary>
+    /// <summary>Services are off: kube-proxy translates them on the host.</summary>
     public static IServiceCollection AddNoServices(this IServiceCollection services) =>
         services.AddPart<ServiceCleanup>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

@@ -43,7 +43,7 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
     }
 }
 
-/// <summary>What the agent knows of Services beside the node's state.</summary>
-/// <param name="Faults">What is wrong with Services, so that a part of them is not served.</param>
-/// <param name="Conditions">Why the state may be behind what the API says.</param>
+/// <summary>The agent's Service status that is not part of the node's state.</summary>
+/// <param name="Faults">The problems that keep parts of Services from being served.</param>
+/// <param name="Conditions">Why the state may lag behind the API.</param>
 public sealed record ServiceProxyStatus(ImmutableArray<ServiceFaultEntry> Faults, ImmutableArray<string> Conditions);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>An agent that leaves Services to kube-proxy needs it too, to remove what an earlier one served.</summary>
+/// <summary>Also needed by an agent that leaves Services to kube-proxy, to clean up after an earlier agent that served them.</summary>
 public sealed class ServicesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => ServiceOptions.Specs;

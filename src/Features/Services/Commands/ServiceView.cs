@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Shows people what a node serves for Services.</summary>
+/// <summary>Prints the Services that a node serves.</summary>
 internal static class ServiceView
 {
     private const int FewEndpoints = 3;

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>An address at which a Service is reached, written as <c>10.96.0.10</c>, <c>external 192.0.2.7</c> or <c>loadbalancer 192.0.2.8</c>.</summary>
+/// <summary>A Service address, written as <c>10.96.0.10</c>, <c>external 192.0.2.7</c> or <c>loadbalancer 192.0.2.8</c>.</summary>
 [JsonConverter(typeof(ParsableJsonConverter<ServiceAddress>))]
 public readonly record struct ServiceAddress(IpAddress Address, ServiceAddressKind Kind = ServiceAddressKind.Cluster) : ITextValue<ServiceAddress>
 {
@@ -39,11 +39,11 @@ public enum ServiceAddressKind : byte
     [JsonStringEnumMemberName("clusterIP")]
     Cluster,
 
-    /// <summary>One of its <c>externalIPs</c>, for which somebody else routes packets to the nodes.</summary>
+    /// <summary>One of its <c>externalIPs</c>, which the external network routes to the nodes.</summary>
     [JsonStringEnumMemberName("externalIP")]
     External,
 
-    /// <summary>One that its status has from a load balancer, with the <c>ipMode</c> VIP or none.</summary>
+    /// <summary>A load balancer address from its status, with <c>ipMode</c> VIP or unset.</summary>
     [JsonStringEnumMemberName("loadBalancer")]
     LoadBalancer,
 }

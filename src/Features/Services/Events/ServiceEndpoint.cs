@@ -5,10 +5,10 @@ using Fabric.Messages;
 namespace Fabric.Services;
 
 /// <summary>
-/// Who serves a Service's connections, written as <c>10.244.2.5:8080</c> or <c>[fd00::5]:8080</c> and, where it applies, <c>local</c> or <c>only-local</c>, and
+/// A Service endpoint, written as <c>10.244.2.5:8080</c> or <c>[fd00::5]:8080</c>, followed where applicable by <c>local</c> or <c>only-local</c>, and
 /// <c>terminating</c>.
 /// </summary>
-/// <remarks>A pod, also of the host's network, or an address outside of the cluster. It is never loopback, link-local or multicast.</remarks>
+/// <remarks>A pod, which may be on the host network, or an address outside the cluster. It is never loopback, link-local or multicast.</remarks>
 [JsonConverter(typeof(ParsableJsonConverter<ServiceEndpoint>))]
 public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, EndpointUse Use = EndpointUse.Cluster)
     : IComparable<ServiceEndpoint>, ITextValue<ServiceEndpoint>
@@ -17,13 +17,13 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
     private const string OnlyLocal = " only-local";
     private const string Terminating = " terminating";
 
-    /// <summary>Whether connections under <see cref="TrafficPolicy.Cluster"/> may get it.</summary>
+    /// <summary>Whether connections under <see cref="TrafficPolicy.Cluster"/> may use it.</summary>
     public bool IsForCluster => (Use & EndpointUse.Cluster) != 0;
 
-    /// <summary>Whether it is on this node, and connections under <see cref="TrafficPolicy.Local"/> may get it.</summary>
+    /// <summary>Whether it is on this node, and connections under <see cref="TrafficPolicy.Local"/> may use it.</summary>
     public bool IsLocal => (Use & EndpointUse.Local) != 0;
 
-    /// <summary>It serves while it terminates, because no other endpoint is ready.</summary>
+    /// <summary>It is terminating, and is used because no other endpoint is ready.</summary>
     public bool IsTerminating => (Use & EndpointUse.Terminating) != 0;
 
     public static ServiceEndpoint Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => TryParse(s, provider, out var result)
@@ -72,7 +72,7 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
     }
 }
 
-/// <summary>For which connections a node may choose an endpoint: at least one of the first two.</summary>
+/// <summary>The connections for which a node may choose an endpoint. At least one of the first two flags is set.</summary>
 [Flags]
 public enum EndpointUse : byte
 {
@@ -84,6 +84,6 @@ public enum EndpointUse : byte
     /// <summary>Under <see cref="TrafficPolicy.Local"/>. All endpoints on this node have it, whether or not their Service has that policy.</summary>
     Local = 2,
 
-    /// <summary>It serves while it terminates.</summary>
+    /// <summary>It is terminating but still serving.</summary>
     Terminating = 4,
 }

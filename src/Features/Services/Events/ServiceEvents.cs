@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Every event of a node's journal of Services with its manifest. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
+/// <summary>The events of a node's Services journal and their manifests. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
 public sealed class ServiceEvents : FeatureEvents
 {
     public static EventCatalog Catalog { get; } = new EventCatalog.Builder()
@@ -20,6 +20,6 @@ public sealed class ServiceEvents : FeatureEvents
 
     public const string Kind = "services";
 
-    /// <summary>The only stream of that journal: <c>services/NODE</c>. The flows of Services follow from it.</summary>
+    /// <summary>The only stream of that journal: <c>services/NODE</c>. The Service flows are derived from it.</summary>
     public static PersistenceId Stream(NodeName node) => new(Kind, node.Value);
 }

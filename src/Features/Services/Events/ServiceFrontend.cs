@@ -8,16 +8,15 @@ namespace Fabric.Services;
 /// <summary>One port of a Service in one address family, as a node serves it. A Service with two ports and both families has four.</summary>
 /// <remarks>Of all frontends of a node, no two have the same address, protocol and port, nor the same family, protocol and node port.</remarks>
 /// <param name="Id">
-/// 1 to <see cref="MaxId"/>. It stands in flows and groups, so a frontend keeps it as long as it exists, also over restarts and whatever changes of it. One
-/// that is free again is the last to be given anew.
+/// 1 to <see cref="MaxId"/>. Flows and groups contain it, so a frontend keeps it for its lifetime, across restarts and changes. A released id is reused last.
 /// </param>
-/// <param name="Name">The Service's.</param>
+/// <param name="Name">The Service's name.</param>
 /// <param name="PortName">Empty if the Service's only port has none.</param>
 /// <param name="Protocol">The IP protocol: <see cref="PortRange.Tcp"/>, <see cref="PortRange.Udp"/> or <see cref="PortRange.Sctp"/>.</param>
 /// <param name="Port">The port at each of the <paramref name="Addresses"/>.</param>
 /// <param name="Addresses">All of one family; the ClusterIP first.</param>
 /// <param name="NodePort">The port at the node's own addresses; 0: none.</param>
-/// <param name="Endpoints">In the order of address and port, each once.</param>
+/// <param name="Endpoints">Sorted by address and port, without duplicates.</param>
 public sealed record ServiceFrontend(
     uint Id,
     [property: Redact(Sensitive.Namespace)] string Namespace,
@@ -29,39 +28,36 @@ public sealed record ServiceFrontend(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] ushort NodePort,
     ImmutableArray<ServiceEndpoint> Endpoints)
 {
-    /// <summary>Of more endpoints, those of the node and then those of the lowest addresses serve.</summary>
+    /// <summary>If there are more endpoints, the node's own are used first, then those with the lowest addresses.</summary>
     public const int MaxEndpoints = 10_000;
 
     /// <summary>20 bits, so that a register or a group's number has room for more.</summary>
     public const uint MaxId = (1 << 20) - 1;
 
     /// <summary>
-    /// For how many seconds after its last connection a client keeps its endpoint: 1 to 86,400; 0: each connection may have another one. The client is its
-    /// source address.
+    /// The session affinity timeout in seconds since a client's last connection: 1 to 86,400; 0: no affinity. A client is identified by its source address.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int AffinitySeconds { get; init; }
 
-    /// <summary>Which endpoints connections to the <see cref="ServiceAddressKind.Cluster"/> address get.</summary>
+    /// <summary>The traffic policy for connections to the <see cref="ServiceAddressKind.Cluster"/> address.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public TrafficPolicy InternalPolicy { get; init; }
 
     /// <summary>
-    /// Which endpoints connections to the other addresses and to the node port get, if they come from outside of the cluster. Those of pods and nodes get them
-    /// by <see cref="TrafficPolicy.Cluster"/>, as if they had gone out to a load balancer and come back.
+    /// The traffic policy for external connections to the other addresses and to the node port. Connections from pods and nodes use
+    /// <see cref="TrafficPolicy.Cluster"/>, as if they had gone out to a load balancer and come back.
     /// </summary>
     /// <remarks>With <see cref="TrafficPolicy.Local"/> the server sees the client's own address.</remarks>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public TrafficPolicy ExternalPolicy { get; init; }
 
-    /// <summary>
-    /// From which blocks the <see cref="ServiceAddressKind.LoadBalancer"/> addresses may be reached; null: from everywhere; empty: from nowhere.
-    /// </summary>
+    /// <summary>The CIDRs that may reach the <see cref="ServiceAddressKind.LoadBalancer"/> addresses; null: all; empty: none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<Cidr>? SourceRanges { get; init; }
 
     /// <summary>
-    /// At which port of the node load balancers ask by HTTP whether it has ready endpoints; 0: they don't. All ports of a Service have the same.
+    /// The node port on which load balancers check by HTTP whether the node has ready endpoints; 0: none. It is the same for all ports of a Service.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ushort HealthCheckNodePort { get; init; }
@@ -99,15 +95,15 @@ public sealed record ServiceFrontend(
     public ServicePortal Portal(bool isRestricted = false) => ServicePortal.Of(Id, IsV6, isRestricted);
 }
 
-/// <summary>Which of a Service's endpoints serve.</summary>
+/// <summary>Which of a Service's endpoints receive connections.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<TrafficPolicy>))]
 public enum TrafficPolicy : byte
 {
-    /// <summary>Those of the whole cluster, the nearest if the Service prefers them.</summary>
+    /// <summary>All endpoints in the cluster, or the nearest if the Service prefers them.</summary>
     [JsonStringEnumMemberName("cluster")]
     Cluster,
 
-    /// <summary>Those of the node itself.</summary>
+    /// <summary>Only the endpoints on this node.</summary>
     [JsonStringEnumMemberName("local")]
     Local,
 }

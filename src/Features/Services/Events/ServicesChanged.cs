@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>A change of what a node serves for the cluster's Services: all that changed at one moment.</summary>
-/// <param name="Because">The objects' changes that led to it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
-/// <param name="Frontends">New frontends, and those of which more than endpoints changed, each as a whole.</param>
+/// <summary>A change of a node's Service state: everything that changed at one moment.</summary>
+/// <param name="Because">The object changes that caused it, as a sentence: "EndpointSlice shop/web-5xq2r changed".</param>
+/// <param name="Frontends">New frontends, and those in which more than the endpoints changed, each in full.</param>
 /// <param name="Removed">The ids of frontends that are gone.</param>
 /// <param name="Endpoints">For the other frontends, which endpoints changed.</param>
 public sealed record ServicesChanged(
@@ -15,14 +15,11 @@ public sealed record ServicesChanged(
     ImmutableArray<uint> Removed,
     ImmutableArray<EndpointsChanged> Endpoints) : IEvent
 {
-    /// <summary>For whom the flows translate from here on; null if that has not changed.</summary>
+    /// <summary>The clients for which the flows translate from now on; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ServiceScope? Scope { get; init; }
 
-    /// <summary>
-    /// True once the cluster's Services have been read, so that there is none that is in no event; false when the agent stops following them; null if that has
-    /// not changed.
-    /// </summary>
+    /// <summary>True once all the cluster's Services have been read and recorded; false when the agent stops watching them; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? AreRead { get; init; }
 
@@ -41,15 +38,15 @@ public sealed record ServicesChanged(
 }
 
 /// <summary>A change of a frontend's endpoints.</summary>
-/// <param name="Id">The frontend's.</param>
-/// <param name="Set">New endpoints, and those that are used in another way than before.</param>
+/// <param name="Id">The frontend's id.</param>
+/// <param name="Set">New endpoints, and those whose use has changed.</param>
 /// <param name="Removed">Only address and port matter.</param>
 public sealed record EndpointsChanged(uint Id, ImmutableArray<ServiceEndpoint> Set, ImmutableArray<ServiceEndpoint> Removed)
 {
     [JsonIgnore]
     public int Size => Set.Length + Removed.Length;
 
-    /// <summary>How the endpoints of one and the same frontend differ.</summary>
+    /// <summary>The endpoint changes between two versions of a frontend.</summary>
     public static EndpointsChanged Between(ServiceFrontend old, ServiceFrontend @new)
     {
         var places = @new.Endpoints.Select(e => (e.Address, e.Port)).ToHashSet();

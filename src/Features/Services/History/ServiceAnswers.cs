@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>What a node serves for Services.</summary>
+/// <summary>Builds the answer that lists a node's Services.</summary>
 public static class ServiceAnswers
 {
     public static ServicesAnswer Services(StateAt at, ImmutableArray<ServiceFaultEntry> faults, ImmutableArray<string> conditions)
@@ -26,7 +26,7 @@ public static class ServiceAnswers
 
     private static int? OrNull(int number) => number == 0 ? null : number;
 
-    /// <exception cref="HistoryException">There is no journal of Services, or it does not reach back so far.</exception>
+    /// <exception cref="HistoryException">There is no Services journal, or it does not go back that far.</exception>
     public static async Task<ServicesAnswer> ServicesAsync(this PastAnswers answers, CancellationToken cancellationToken)
     {
         var past = await ServiceHistory.AtAsync(answers.History.Path, FeatureJournal.TimeOf(answers.History, answers.At.At), cancellationToken);

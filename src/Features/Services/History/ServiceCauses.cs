@@ -3,12 +3,12 @@ using Fabric.History;
 
 namespace Fabric.Services;
 
-/// <summary>Says which endpoints of a Service came or went with an event.</summary>
+/// <summary>Describes which endpoints of a Service an event added or removed.</summary>
 internal static class ServiceCauses
 {
     private const int MaxNamed = 5;
 
-    /// <summary>The event alone: what led to it happened in the Kubernetes API.</summary>
+    /// <summary>The chain has only the event, because its cause is in the Kubernetes API.</summary>
     public static CauseChain Of(VerdictFlip flip, ServicesChanged e)
     {
         var (before, after) = (flip.Before.Service?.Endpoints ?? [], flip.After.Service?.Endpoints ?? []);
@@ -29,7 +29,7 @@ internal static class ServiceCauses
 
     private static bool IsSame(ServiceEndpoint one, ServiceEndpoint other) => one.CompareTo(other) == 0;
 
-    /// <summary>With its pod, if one of the nodes has it.</summary>
+    /// <summary>The endpoint with its pod's name, if one of the nodes has the pod.</summary>
     private static string NameOf(ImmutableArray<PastNode> nodes, ServiceEndpoint endpoint)
     {
         var pod = nodes.SelectMany(node => node.State.Ports.Values).FirstOrDefault(port => port.Addresses.Any(a => a.Address == endpoint.Address))

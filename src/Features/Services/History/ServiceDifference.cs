@@ -5,12 +5,12 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>What a node served otherwise for Services at two moments, each difference with the newest event that made it.</summary>
+/// <summary>The differences in a node's Services between two moments, each with the latest event that caused it.</summary>
 internal sealed class ServiceDifference : IJournalDiffSource
 {
     private const string Scope = "scope";
 
-    /// <returns>Nothing if the journal of Services does not know one of the moments.</returns>
+    /// <returns>Empty if the Services journal does not cover one of the moments.</returns>
     public async Task<IEnumerable<(CauseEntry? Cause, ChangeEntry Change)>> ChangesAsync(
         NodeHistory node, Moment from, Moment through, CancellationToken cancellationToken)
     {
@@ -57,7 +57,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
         }
     }
 
-    /// <summary>Looks through the events between two orderings once, the newest first, until all is explained.</summary>
+    /// <summary>Scans the events between two orderings once, newest first, until every difference has a cause.</summary>
     private static async Task<Dictionary<string, CauseEntry>> CausesAsync(
         NodeHistory services, long after, long through, IEnumerable<string> subjects, CancellationToken cancellationToken)
     {
@@ -76,7 +76,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
         return causes;
     }
 
-    /// <summary>Takes what the event explains away from what is open. A frontend that changed as a whole may have other endpoints too.</summary>
+    /// <summary>Removes the differences that the event explains from the open ones. A frontend that was replaced may have new endpoints too.</summary>
     private static List<string> TakeExplained(Dictionary<string, HashSet<string>> open, ServicesChanged e)
     {
         var explained = new List<string>();

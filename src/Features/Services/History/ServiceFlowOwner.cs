@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>The flows of Services follow from a stream that is in another journal and has the node's name.</summary>
+/// <summary>The Service flows are derived from a stream that is in another journal and is named after the node.</summary>
 internal sealed class ServiceFlowOwner : IFlowOwner
 {
     public FlowKind Kind => ServicesFeature.FlowKind;

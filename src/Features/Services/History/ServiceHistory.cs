@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>A node's journal of Services: what it served them by at any moment (docs/journal-format.md, "The journal of Services").</summary>
+/// <summary>A node's Services journal: its Service state at any moment (docs/journal-format.md, "The journal of Services").</summary>
 public sealed class ServiceHistory : FeatureJournal
 {
     /// <summary>The file's name. It is beside the node's journal.</summary>
@@ -28,7 +28,7 @@ public sealed class ServiceHistory : FeatureJournal
     public static async Task<PastServices> ReadThroughAsync(INodeJournal journal, long through, CancellationToken cancellationToken) =>
         PastServices.Of(await Instance.ReadAsync(journal, through, cancellationToken));
 
-    /// <summary>What a node served at a moment of its own journal; nothing if that is not known.</summary>
+    /// <summary>A node's Service state at a moment of the node's journal; empty if it is not known.</summary>
     /// <exception cref="JournalException">The journal of Services is damaged.</exception>
     public static async Task<ServiceState> OfAsync(NodeHistory node, Moment moment, CancellationToken cancellationToken)
     {
@@ -39,7 +39,7 @@ public sealed class ServiceHistory : FeatureJournal
     /// <summary>The state at a time.</summary>
     /// <param name="nodeJournal">The path of the node's journal.</param>
     /// <param name="time">Null: the newest one.</param>
-    /// <exception cref="HistoryException">There is no journal of Services, or it does not reach back so far.</exception>
+    /// <exception cref="HistoryException">There is no Services journal, or it does not go back that far.</exception>
     /// <exception cref="JournalException">It is damaged.</exception>
     public static async Task<PastServices> AtAsync(string nodeJournal, DateTimeOffset? time, CancellationToken cancellationToken)
     {

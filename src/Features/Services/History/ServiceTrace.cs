@@ -41,7 +41,7 @@ public static class ServiceProperties
 {
     extension(Exchange exchange)
     {
-        /// <summary>The Service that was asked; null if the packet was to something else, or if the host translates it.</summary>
+        /// <summary>The destination Service; null if the packet is not to a Service, or if the host translates it.</summary>
         public TracedService? Service => exchange.Destination.Find<TracedService>();
     }
 }

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary><c>/v1/services</c>: the Services that this node serves, and by which endpoints.</summary>
-/// <param name="Scope">For whom its flows do that; <c>off</c>: kube-proxy serves them all, and <paramref name="Frontends"/> is empty.</param>
+/// <summary><c>/v1/services</c>: the Services that this node serves, and their endpoints.</summary>
+/// <param name="Scope">The clients that its flows serve; <c>off</c>: kube-proxy serves all of them, and <paramref name="Frontends"/> is empty.</param>
 /// <param name="Frontends">One for each port of a Service and each family of its addresses.</param>
-/// <param name="Faults">What is wrong with Services now, so that a part of them is not served; empty for a past moment.</param>
+/// <param name="Faults">The current problems that keep parts of Services from being served; empty for a past moment.</param>
 /// <param name="Conditions">Why the answer may be behind the cluster's Services, one sentence each; empty for a past moment.</param>
 public sealed record ServicesAnswer(
     DateTimeOffset At,
@@ -19,7 +19,7 @@ public sealed record ServicesAnswer(
     AsOfAnswer? AsOf = null) : IMomentAnswer;
 
 /// <summary>A port of a Service, as <see cref="ServiceFrontend"/> describes it.</summary>
-/// <param name="Port">At the addresses: <c>tcp/80</c>.</param>
+/// <param name="Port">The port on the Service's addresses: <c>tcp/80</c>.</param>
 /// <param name="AffinitySeconds">Null: a client may get another endpoint each time.</param>
 public sealed record FrontendEntry(
     uint Id,
@@ -42,9 +42,9 @@ public sealed record FrontendEntry(
 
 public sealed record FrontendAddressEntry(IpAddress Address, ServiceAddressKind Kind);
 
-/// <param name="Cluster">Whether connections under the traffic policy <c>cluster</c> may get it.</param>
+/// <param name="Cluster">Whether connections under the traffic policy <c>cluster</c> may use it.</param>
 /// <param name="Local">Whether it is on this node.</param>
-/// <param name="Terminating">It serves because no other endpoint is ready.</param>
+/// <param name="Terminating">It is terminating, and is used because no other endpoint is ready.</param>
 public sealed record EndpointEntry(IpAddress Address, int Port, bool Cluster, bool Local, bool Terminating);
 
 /// <param name="Service"><c>namespace/name</c>.</param>

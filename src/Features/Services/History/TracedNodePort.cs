@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Makes a question about a node's port one about the Service that has it, where the node's flows lead there.</summary>
+/// <summary>Resolves a trace to a node port to the Service that owns the port, if the node's flows serve it.</summary>
 internal static class TracedNodePort
 {
-    /// <returns>The node with the asked address and port as one more place of the Service; the same node if there is none.</returns>
+    /// <returns>The node with the traced address and port as a frontend of the Service; the same node if no Service matches.</returns>
     public static PastNode Name(PastNode node, PacketQuestion question) =>
         node.State.Services.Scope == ServiceScope.All && question is { Port: { } port, Target.Address: { } address }
         && OwnAddresses.Of(node.State.Bridge.Configured).Contains(address)

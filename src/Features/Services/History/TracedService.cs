@@ -6,18 +6,18 @@ using Fabric.Messages;
 namespace Fabric.Services;
 
 /// <summary>
-/// The Service that is asked, if a node is known that leads to its endpoints: the pod's own one, or the one that answers for an address of the cluster.
+/// The destination Service of a trace, if the node that translates it is known: the client pod's node, or the node that announces the virtual IP.
 /// </summary>
-/// <param name="Entry">The node to which a client outside sends its packets; null: a pod asks.</param>
-/// <remarks>From there on the packet is one from the client to the endpoint, which each node's flows and policies judge as any other.</remarks>
+/// <param name="Entry">The node to which an external client sends its packets; null: the client is a pod.</param>
+/// <remarks>After translation the packet goes from the client to the endpoint, and each node's flows and policies evaluate it like any other.</remarks>
 public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, ImmutableArray<ServiceEndpoint> Endpoints, PastNode? Entry = null)
 {
     /// <summary>Why the packet reaches no endpoint; null if it gets one.</summary>
     public string? Fault { get; init; }
 
-    /// <param name="nodes">With what each of them served then.</param>
-    /// <param name="announced">Where clients outside find the target; plain if the packet does not come from there.</param>
-    /// <returns>Null if the packet is to something else, or if the host translates it.</returns>
+    /// <param name="nodes">The nodes, each with its Service state at that time.</param>
+    /// <param name="announced">Where external clients reach the target; a plain destination if the client is not external.</param>
+    /// <returns>Null if the packet is not to a Service, or if the host translates it.</returns>
     public static TracedService? Find(ImmutableArray<PastNode> nodes, PacketQuestion question, Destination announced)
     {
         if (nodes.Any(node => Has(node, question.Target)))
@@ -26,7 +26,7 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
             return On(entry, question, isOutside: true);
         if (nodes.FirstOrDefault(node => Has(node, question.Source)) is { } client)
             return On(client, question, isOutside: false);
-        // No journal says which node gets the packets for another load balancer's address, so the first one that would serve them stands for it.
+        // No journal records which node receives packets for another load balancer's address, so the first node that would serve them is assumed.
         return announced.Findings.IsEmpty && question is { Source.Address: { } source, Target.Address: not null } && Places.IsOutside(nodes, source)
             ? nodes.Where(node => node.State.Services.Scope == ServiceScope.All).Select(node => On(node, question, isOutside: true)).OfType<TracedService>()
                 .OrderBy(asked => asked.Endpoints.IsEmpty).FirstOrDefault()
@@ -63,7 +63,7 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
     /// <summary>The question about one of the endpoints.</summary>
     public PacketQuestion To(ServiceEndpoint endpoint, PacketQuestion question) => question with
     {
-        // The answer must come back through the node that was asked, so the packet goes on from that node's gateway.
+        // The reply must return through the entry node, so the packet continues with that node's gateway as its source.
         Source = endpoint.IsLocal || Entry?.State.PodCidrs.Where(c => c.IsV6 == endpoint.Address.IsV6).Select(c => (IpAddress?)c.At(1)).FirstOrDefault()
             is not { } gateway ? question.Source : new PacketEnd(null, gateway),
         Target = new PacketEnd(null, endpoint.Address),
@@ -82,7 +82,7 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
 
     private static bool IsMeant(ServiceFrontend frontend, PacketQuestion question)
     {
-        // A ping is to no port, so it means a Service only by its name: then its first one.
+        // A ping has no port, so it matches a Service only by name, and then takes the Service's first port.
         var isPort = question.Port is { } port ? (frontend.Protocol, frontend.Port) == ((byte)question.Protocol, port) : question.Target.Pod is not null;
         return isPort && (question.Target.Pod is { } name ? $"{frontend.Namespace}/{frontend.Name}" == name
             : frontend.Addresses.Any(a => a.Address == question.Target.Address));

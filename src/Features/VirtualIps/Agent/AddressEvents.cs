@@ -8,10 +8,10 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Says on Services which node answers for their addresses, or why none does, by one Event for each change.</summary>
-/// <remarks>All agents know the same, so only the one with the singletons says it. Lives on the event loop.</remarks>
-/// <param name="known">Who has which address, and where that is; null until it has been read.</param>
-/// <param name="isSpeaker">Whether this agent is the one to say it.</param>
+/// <summary>Reports on a Service which node announces its addresses, or why none does, with one Event for each change.</summary>
+/// <remarks>All agents have the same state, so only the leader reports it. Lives on the event loop.</remarks>
+/// <param name="known">The owner and the announcing node of each address; null until they have been read.</param>
+/// <param name="isSpeaker">Whether this agent is the one that reports.</param>
 internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Places)> known,
     Func<bool> isSpeaker, TimeProvider time, AgentLog log) : IAgentPart
 {
@@ -21,16 +21,16 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
-    /// <summary>A node that dies may have had a thousand Services' addresses, and the API has more to do then.</summary>
+    /// <summary>The pause between Events. A failed node may have announced a thousand Services, and the API server is busy then.</summary>
     private static readonly TimeSpan Between = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>What is older was said by an earlier speaker, and the API may have forgotten it since.</summary>
+    /// <summary>Older changes were reported by an earlier leader, and their Events may have expired since.</summary>
     private static readonly TimeSpan NewFor = TimeSpan.FromMinutes(10);
 
     /// <summary>A new Service needs a moment for its endpoints.</summary>
     private static readonly TimeSpan UnansweredFor = TimeSpan.FromSeconds(5);
 
-    // By the holder's uid: the newest change that needs no more words.
+    // By owner uid: the time of the latest change that has been reported.
     private readonly Dictionary<string, DateTimeOffset> _said = new(StringComparer.Ordinal);
     private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
@@ -41,7 +41,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
     {
         if (known() is not ({ } addresses, { } assignments))
             return true;
-        // Other kinds of holders say it in their own way.
+        // Other kinds of owners report their nodes in their own way.
         var services = addresses.Held.SelectMany(h => h.Value.Select(u => (u.Holder, Address: h.Key)))
             .Where(h => h.Holder.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Holder, h => h.Address);
         foreach (var gone in _said.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())

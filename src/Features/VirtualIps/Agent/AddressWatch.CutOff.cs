@@ -3,17 +3,17 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Whether others may have taken this node's addresses over without its knowledge.</summary>
+/// <summary>Detects whether other nodes may have taken over this node's addresses without its knowledge.</summary>
 /// <remarks>
-/// They write that to the store. Where the store does not answer, other agents tell what they know. If it answers none of them either, nobody can take
-/// addresses over, and all stay where they are.
+/// A takeover is written to the store. If the store is unreachable, the node asks other agents for their state. If they can't reach the store either, no node
+/// can take over addresses, and none moves.
 /// </remarks>
 internal sealed partial class AddressWatch
 {
-    /// <summary>After this a node that is not answered makes sure that its addresses are still its own, before others take them.</summary>
+    /// <summary>After this long without probe replies, a node verifies that it still owns its addresses, before other nodes take them.</summary>
     private static readonly TimeSpan InDoubtAfter = TimeSpan.FromMilliseconds(1_400);
 
-    /// <summary>How often it makes sure again while nothing else has changed.</summary>
+    /// <summary>How often the node verifies this again while nothing else has changed.</summary>
     private static readonly TimeSpan ConfirmEvery = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan StoreAnswersTimeout = TimeSpan.FromSeconds(1);
@@ -24,14 +24,14 @@ internal sealed partial class AddressWatch
     {
         var silent = guards.Where(IsSilent).ToImmutableSortedSet();
         var isLost = !silent.IsEmpty || asked.Count > 0 && asked.All(IsSilent) || assignments.IsAlone;
-        // One that was cut off has missed what became of its addresses, and the watch of the store needs a moment to tell.
+        // A node that was cut off has missed changes of its addresses, and the store watch needs a moment to deliver them.
         var isSure = IsUpToDate && !_isCutOff;
         if (isSure && !isLost && !assignments.IsInterrupted)
         {
             _confirmed = null;
             return false;
         }
-        // A guard may be dead for long, or the store away.
+        // A guard may be down, or the store unavailable, for a long time.
         if (isSure && _confirmed is { } last && last.Silent.SetEquals(silent) && time.GetElapsedTime(last.At) < ConfirmEvery)
             return false;
         if (!await MakeSureAsync([.. asked], cancellationToken) && (isLost || _isCutOff))
@@ -40,10 +40,10 @@ internal sealed partial class AddressWatch
         return false;
     }
 
-    /// <summary>Who has not looked for a while has asked nobody either, so that only the last answer counts.</summary>
+    /// <summary>After a pause no probes were sent either, so only the latest probe counts.</summary>
     private bool IsSilent(NodeName node) => IsUpToDate ? _machines.NoWordFrom(node) >= InDoubtAfter : !_machines.Answers(node);
 
-    /// <summary>Reads what the cluster has decided, from the store or from other agents, which may reach it.</summary>
+    /// <summary>Reads the current assignments from the store, or from other agents that may still reach it.</summary>
     private async Task<bool> MakeSureAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)
     {
         using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -7,14 +7,14 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// Notices when a node can't answer for its addresses any more: another one whose machine is silent, or this one, whose Open vSwitch is away or that is
-/// cut off from the others.
+/// Detects when a node can no longer announce its addresses: another node whose host stops responding, or this node if its Open vSwitch is down or it is cut
+/// off from the others.
 /// </summary>
 /// <remarks>
-/// A dead agent is no dead node: its machine answers, and keeps its addresses for a while. The singletons need longer to notice, and may have died with
-/// the machine. Lives on the event loop.
+/// A dead agent does not mean a dead node: the host still responds, and keeps its addresses for a while. The leader takes longer to notice a failure, and may
+/// have run on the failed host. Lives on the event loop.
 /// </remarks>
-/// <param name="hasSwitch">Whether Open vSwitch answers.</param>
+/// <param name="hasSwitch">Whether Open vSwitch is connected.</param>
 internal sealed partial class AddressWatch(
     NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, AgentLog log)
 {
@@ -22,10 +22,10 @@ internal sealed partial class AddressWatch(
 
     private static readonly TimeSpan AnswersTimeout = TimeSpan.FromMilliseconds(450);
 
-    /// <summary>After this a node that is watched loses its addresses.</summary>
+    /// <summary>A watched node that does not respond for this long loses its addresses.</summary>
     private static readonly TimeSpan SilentFor = TimeSpan.FromMilliseconds(2_500);
 
-    /// <summary>The same if no other machine answers either, though there are some. It may be this one that is cut off.</summary>
+    /// <summary>The same timeout if there are other hosts and none of them responds either. This node may be the one that is cut off.</summary>
     private static readonly TimeSpan AllSilentFor = TimeSpan.FromSeconds(6);
 
     private static readonly TimeSpan TellsTimeout = TimeSpan.FromSeconds(2);
@@ -34,10 +34,10 @@ internal sealed partial class AddressWatch(
 
     private static readonly TimeSpan SwitchAwayFor = TimeSpan.FromSeconds(2);
 
-    /// <summary>A node that comes and goes must not take addresses along each time.</summary>
+    /// <summary>How long a failed node must be healthy before it returns, so that a flapping node does not move addresses each time.</summary>
     private static readonly TimeSpan WellFor = TimeSpan.FromSeconds(10);
 
-    /// <summary>What an agent knew before a longer pause may be wrong. One look at the others takes less, whatever fails.</summary>
+    /// <summary>After a longer pause, the agent's state may be stale. One probe round takes less time, even if everything fails.</summary>
     private static readonly TimeSpan UpToDateFor = TimeSpan.FromSeconds(5);
 
     private readonly PeerLiveness _machines = new(probe, time);
@@ -48,12 +48,12 @@ internal sealed partial class AddressWatch(
     private bool _isCutOff;
     private bool _hasHadSwitch;
 
-    /// <summary>Why this node must not answer for addresses now; null: it may.</summary>
+    /// <summary>Why this node must not announce addresses now; null: it may.</summary>
     public string? Trouble { get; private set; }
 
     /// <summary>
-    /// Whether it is certain enough that the cluster has not given this node's addresses to others. An agent that has just started, or was paused, does not
-    /// know that before it has looked.
+    /// Whether it is certain enough that the cluster has not reassigned this node's addresses. An agent that has just started, or was paused, does not know
+    /// that until it has completed a probe round.
     /// </summary>
     public bool IsUpToDate => _lookedAt is { } at && time.GetElapsedTime(at) < UpToDateFor;
 
@@ -67,7 +67,7 @@ internal sealed partial class AddressWatch(
             var (seen, began) = (assignments.Changes.Count, time.GetTimestamp());
             if (assignments.State is { Places.IsEmpty: true, Failed.IsEmpty: true })
             {
-                // Nothing is to be watched in a cluster without such addresses.
+                // There is nothing to watch in a cluster without virtual IPs.
                 await assignments.Changes.WaitAsync(seen, cancellationToken);
                 Looked();
                 continue;
@@ -80,17 +80,17 @@ internal sealed partial class AddressWatch(
 
     private async Task LookAsync(CancellationToken cancellationToken)
     {
-        // An agent that has just started may not reach the store, and goes by the peers that its journal has.
+        // An agent that has just started may not reach the store, and uses the peers in its journal.
         var nodes = assignments.State?.FitNodes() ?? [.. fold.State.Tunnels.Keys];
         var (guards, watched) = (AddressGuards.Of(self, nodes), AddressGuards.WatchedBy(self, nodes));
-        // Whoever misses one machine needs to hear of another to know that the fault is not its own.
+        // A node that loses one peer needs a reply from another to rule out a fault of its own.
         var asked = guards.Union(watched).ToList();
         asked.AddRange(fold.State.Tunnels.Keys.Where(n => !asked.Contains(n)).Take(LeastAsked - asked.Count));
         await _machines.AskAsync(AddressesOf(asked), AnswersTimeout, cancellationToken);
         Judge(await IsCutOffAsync(guards, asked, cancellationToken));
         Looked();
         _well = WellSince(guards);
-        // Whoever waits for the store must go on to look.
+        // Probing must continue while a report waits for the store.
         if (!_telling.IsCompleted)
             return;
         await _telling;
@@ -127,7 +127,7 @@ internal sealed partial class AddressWatch(
         Changed?.Invoke();
     }
 
-    /// <summary>Since when this node could answer, and which failure of it the cluster knew then. Null: it can't.</summary>
+    /// <summary>Since when this node has been healthy, and which failure the cluster had recorded for it then. Null: it is not healthy.</summary>
     private (AddressAssignments.Failure? Failure, long At)? WellSince(ImmutableArray<NodeName> guards)
     {
         // Guards that don't reach this node would report it again at once.
@@ -137,7 +137,7 @@ internal sealed partial class AddressWatch(
         return _well is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
     }
 
-    /// <summary>What the cluster is to hear: which node can't answer any more, or that this one can again.</summary>
+    /// <summary>The reports for the cluster: that a node can no longer announce addresses, or that this node can again.</summary>
     private IEnumerable<AddressAssignments.Command> News(ImmutableArray<NodeName> watched)
     {
         if (Trouble is { } trouble)
@@ -161,7 +161,7 @@ internal sealed partial class AddressWatch(
             log.Warn($"node {lost.Node} loses its addresses: {lost.Reason}");
     }
 
-    /// <summary>Gives up in time: whoever waits for one answer does not notice what else goes wrong.</summary>
+    /// <summary>Applies a timeout, because waiting for one response would delay the detection of other failures.</summary>
     private async Task<T?> WithinAsync<T>(TimeSpan most, Func<CancellationToken, Task<T?>> act, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(most, time);

@@ -19,8 +19,8 @@ public sealed class ClusterAssignments(
 
     public AddressAssignments.State? State => Known.State;
 
-    /// <summary>The newest state that the store or another agent has told this node.</summary>
-    /// <remarks>The watch may lag behind the answers to this node's commands, above all after it was cut off.</remarks>
+    /// <summary>The newest state that this node has received from the store or another agent.</summary>
+    /// <remarks>The watch may lag behind the replies to this node's commands, especially after the node was cut off.</remarks>
     public KnownAssignments Known
     {
         get
@@ -60,6 +60,6 @@ public sealed class ClusterAssignments(
     }
 }
 
-/// <param name="IsAlone">Whether this agent has lost the others.</param>
-/// <param name="AskAsync">Asks a node's agent what it knows beyond an event of the stream; null if it does not answer.</param>
+/// <param name="IsAlone">Whether this agent is cut off from the other agents.</param>
+/// <param name="AskAsync">Asks a node's agent for its state if that is newer than a given event; null if it does not respond.</param>
 public sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownAssignments?>> AskAsync);

@@ -4,26 +4,26 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>What the cluster says of its addresses, and what this node tells it. Lives on the event loop.</summary>
+/// <summary>Reads the cluster's address assignments, and sends this node's reports. Lives on the event loop.</summary>
 internal interface IAddressAssignments
 {
     /// <summary>Raised when <see cref="State"/> may have changed.</summary>
     ChangeSignal Changes { get; }
 
-    /// <summary>As last heard; null until it has been read.</summary>
+    /// <summary>The last received state; null until it has been read.</summary>
     AddressAssignments.State? State { get; }
 
-    /// <summary>Whether the store has stopped to tell news.</summary>
+    /// <summary>Whether the store watch is interrupted.</summary>
     bool IsInterrupted { get; }
 
-    /// <summary>Whether this agent has lost the others, or is with few of many. Without a cluster of agents nobody can tell.</summary>
+    /// <summary>Whether this agent is cut off from the other agents, or is in a small minority. It can't be detected without an agent cluster.</summary>
     bool IsAlone { get; }
 
     /// <param name="command">Null: only reads.</param>
     /// <returns>The newest state that the store has; null if it does not answer.</returns>
     Task<AddressAssignments.State?> AskAsync(AddressAssignments.Command? command, CancellationToken cancellationToken);
 
-    /// <summary>Asks the agents of other nodes, all at once. The newest that they know counts here too.</summary>
+    /// <summary>Queries the agents of other nodes in parallel, and adopts their newest state.</summary>
     /// <returns>Whether any of them answered before this was cancelled.</returns>
     Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken);
 }

@@ -14,7 +14,7 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class InterfacePublisher(
     Func<ImmutableArray<NodeInterface>> read, Action<ImmutableArray<NodeInterface>> publish, TimeProvider time, AgentLog log) : IAgentPart
 {
-    /// <summary>A shorter change is not published: moving a virtual IP ends its connections, and a flapping link does not.</summary>
+    /// <summary>Shorter changes are not published: moving a virtual IP breaks its connections, and a link flap does not.</summary>
     private static readonly TimeSpan HoldDown = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan AtLeastEvery = TimeSpan.FromMinutes(1);

@@ -3,21 +3,21 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>How long other nodes' machines have not answered this one, whatever their agents do.</summary>
+/// <summary>Tracks how long other nodes' hosts have not responded to probes, regardless of their agents.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
 {
-    /// <summary>A process that was paused finds a long silence and few questions: it can't judge yet.</summary>
+    /// <summary>A process that was paused sees a long silence but few probes, which is not enough to declare a failure.</summary>
     private const int LeastQuestions = 3;
 
     private readonly Dictionary<NodeName, Peer> _peers = [];
 
-    /// <param name="LastAnswer">When the last question was asked that was answered.</param>
-    /// <param name="Unanswered">How many have been asked since.</param>
-    /// <param name="Unasked">How many could not even be asked.</param>
+    /// <param name="LastAnswer">When the last answered probe was sent.</param>
+    /// <param name="Unanswered">How many probes have gone unanswered since.</param>
+    /// <param name="Unasked">How many probes could not be sent.</param>
     private sealed record Peer(long LastAnswer, int Unanswered, int Unasked);
 
-    /// <summary>Asks these machines, all at once, and forgets about all others.</summary>
+    /// <summary>Probes these hosts in parallel, and forgets all others.</summary>
     public async Task AskAsync(IReadOnlyDictionary<NodeName, IpAddress> machines, TimeSpan within, CancellationToken cancellationToken)
     {
         foreach (var gone in _peers.Keys.Where(n => !machines.ContainsKey(n)).ToList())
@@ -25,18 +25,18 @@ internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
         await Task.WhenAll(machines.Select(m => AskAsync(m.Key, m.Value, within, cancellationToken)));
     }
 
-    /// <returns>Null if the machine answers, or has never answered: a firewall may be in the way then.</returns>
+    /// <returns>Null if the host responds, or has never responded, in which case a firewall may be blocking the probes.</returns>
     public TimeSpan? SilenceOf(NodeName node) =>
         _peers.GetValueOrDefault(node) is { Unanswered: >= LeastQuestions } peer ? time.GetElapsedTime(peer.LastAnswer) : null;
 
-    /// <summary>The same, whether the other machine is silent or this one could not ask.</summary>
+    /// <summary>The same, but also counts probes that this host could not send.</summary>
     public TimeSpan? NoWordFrom(NodeName node) =>
         _peers.GetValueOrDefault(node) is { } peer && peer.Unanswered + peer.Unasked >= LeastQuestions ? time.GetElapsedTime(peer.LastAnswer) : null;
 
-    /// <summary>Whether the machine has answered the last question.</summary>
+    /// <summary>Whether the host answered the last probe.</summary>
     public bool Answers(NodeName node) => _peers.GetValueOrDefault(node) is { Unanswered: 0, Unasked: 0 };
 
-    /// <summary>Whether any machine but this one has answered the last question.</summary>
+    /// <summary>Whether any host other than the given node's answered the last probe.</summary>
     public bool AnyAnswersBut(NodeName node) => _peers.Keys.Any(p => p != node && Answers(p));
 
     private async Task AskAsync(NodeName node, IpAddress machine, TimeSpan within, CancellationToken cancellationToken)

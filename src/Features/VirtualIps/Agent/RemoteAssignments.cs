@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Asks another agent which node answers for which address: it may reach the cluster store when this one does not.</summary>
+/// <summary>Asks another agent for the address assignments, because it may reach the cluster store when this one can't.</summary>
 /// <param name="remoting">Null: other agents can't be asked.</param>
 internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeFold fold)
 {

@@ -15,7 +15,7 @@ namespace Fabric.VirtualIps.Agent;
 
 internal static class VirtualIpParts
 {
-    /// <summary>This node answers for addresses of the cluster that are placed here, and notices when another one can't any more.</summary>
+    /// <summary>Announces the virtual IPs that are assigned to this node, and detects when another node can no longer announce its own.</summary>
     public static IServiceCollection AddAddresses(this IServiceCollection services) => services
         .AddClusterStream(ClusterAddresses.Stream, VirtualIpStreams.Addresses)
         .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
@@ -46,7 +46,7 @@ internal static class VirtualIpParts
             return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Known));
         });
 
-    /// <summary>The cluster learns this node's interfaces, by which it chooses the nodes for an address.</summary>
+    /// <summary>Publishes this node's interfaces, which the cluster uses to choose the nodes for an address.</summary>
     /// <param name="onNetworkChange">Registers a callback for changes of the host's links and addresses.</param>
     public static IServiceCollection AddInterfacePublisher(this IServiceCollection services, Action<IServiceProvider, Action> onNetworkChange) => services
         .AddPart(s =>

@@ -21,12 +21,12 @@ internal sealed class VirtualIpReconciler(
 
     public string? Fault { get; private set; }
 
-    /// <summary>Called when others may have changed the node's addresses.</summary>
+    /// <summary>Called when the node's addresses may have been changed externally.</summary>
     public void Wake() => _woken.Set();
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        // An earlier agent may have left some. They stay if the cluster can't be asked, and this node may answer at all.
+        // An earlier agent may have left addresses. They are kept if the cluster is unreachable and this node may announce at all.
         Announced = await ReadAsync(cancellationToken);
         if (!Announced.IsEmpty && assignments.State is null)
             await _woken.WaitAsync(RenewEvery, time, cancellationToken);
@@ -35,7 +35,7 @@ internal sealed class VirtualIpReconciler(
             var wanted = watch.Trouble is not null ? [] : assignments.State is { } state ? announcer.Select(state, self) : Announced;
             if (wanted.IsEmpty && Announced.IsEmpty)
                 await _woken.WaitAsync(cancellationToken);
-            // Another node may have them by now, and its neighbours must not hear that they are here again.
+            // Another node may own them by now, so this node must not announce them again.
             else if (!wanted.IsEmpty && !watch.IsUpToDate)
                 await _woken.WaitAsync(RetryAfter, time, cancellationToken);
             else
@@ -53,7 +53,7 @@ internal sealed class VirtualIpReconciler(
                 Note(null);
                 return held;
             }
-            // Whatever the reason, pods are attached without this.
+            // No failure here is fatal, because attaching pods does not depend on this.
             catch (KernelException e)
             {
                 Note(e);
@@ -75,7 +75,7 @@ internal sealed class VirtualIpReconciler(
         }
         foreach (var address in wanted.Except(Announced))
             log.Info($"this node announces {address} now: {assignments.State?.Places.GetValueOrDefault(address)?.Reason}");
-        // After a failure that passes, the machine may still have what was to go.
+        // After a transient failure, the host may still have the addresses that should have been removed.
         var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
         foreach (var address in Announced.Except(wanted).Except(left))
             log.Info($"this node no longer announces {address}: {watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released"}");

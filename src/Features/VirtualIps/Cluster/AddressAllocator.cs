@@ -6,7 +6,7 @@ using static Fabric.VirtualIps.ClusterAddresses;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Which address a holder gets, or why it gets none.</summary>
+/// <summary>Decides which address an owner gets, or why it gets none.</summary>
 internal static class AddressAllocator
 {
     public static Decision Give(State state, Command.Give give, DateTimeOffset at)
@@ -49,7 +49,7 @@ internal static class AddressAllocator
             return known;
         if (give.Sharing is { } sharing && Find(state.Index.Shared[sharing.Key].Where(a => IsOpen(state, a, give))) is { } shared)
             return shared;
-        // Somebody who deletes an object and makes it anew wants its address back.
+        // An object that is deleted and recreated gets its address back.
         if (Find(state.Index.FormerOf(give.Holder)) is { } former)
             return former;
         foreach (var range in RangesFor(state, give))
@@ -77,8 +77,8 @@ internal static class AddressAllocator
         address == give.Known || state.Held.ContainsKey(address) ? null : give.Published.GetValueOrDefault(address);
 
     /// <summary>
-    /// Whether a holder must release an address that it shares with an incompatible one. The policy Local restricts the nodes, so the holder with that
-    /// policy releases it, and of two such holders the later one.
+    /// Whether an owner must release an address that it shares with an incompatible owner. The policy Local restricts the nodes, so the owner with that policy
+    /// releases it; if both have it, the later one does.
     /// </summary>
     private static bool MustYield(State state, IpAddress address, Command.Give give)
     {
@@ -88,7 +88,7 @@ internal static class AddressAllocator
 
     private static bool HasRoom(Use other, Command.Give give) => give.Sharing is { } sharing && other.Sharing?.Admits(sharing) == true;
 
-    /// <summary>Whether the address is free for this holder, or those who have it share it with this one.</summary>
+    /// <summary>Whether the address is free, or its current owners can share it with this owner.</summary>
     private static bool IsOpen(State state, IpAddress address, Command.Give give) => OthersAt(state, address, give.Holder.Uid)
         .All(u => HasRoom(u, give) && !give.Incompatible.ContainsKey(u.Holder.Uid));
 

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Where an address goes that is new, or can't stay.</summary>
+/// <summary>Chooses the node for an address that is new or must move.</summary>
 public sealed partial class AddressAssignments
 {
-    /// <summary>Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The next <see cref="Command.Sync"/> goes on with the rest.</summary>
+    /// <summary>Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The next <see cref="Command.Sync"/> handles the rest.</summary>
     private const int MaxMoves = 2_000;
 
     /// <summary>The same for the lists of nodes, interfaces and ports that the addresses carry.</summary>
@@ -17,9 +17,9 @@ public sealed partial class AddressAssignments
 
     private const string NoNode = "no node may announce virtual IPs";
 
-    /// <summary>What must move, in an event for each reason.</summary>
-    /// <param name="state">Already without the nodes that failed or may not answer any more.</param>
-    /// <param name="sync">What is wanted of each address, and why nodes may not answer; null: as before.</param>
+    /// <summary>The required moves, as one event for each reason.</summary>
+    /// <param name="state">Already excludes the nodes that have failed or are no longer eligible.</param>
+    /// <param name="sync">The candidates for each address, and why nodes are not eligible; null: unchanged.</param>
     private static IEnumerable<IEvent> Moves(State state, Command.Sync? sync, DateTimeOffset at)
     {
         var load = new NodeLoad(state.Nodes.Where(state.IsFit));

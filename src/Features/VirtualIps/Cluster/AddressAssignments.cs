@@ -7,26 +7,26 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Each address that somebody has is at one node, and that node may and can answer for it. If there is none, it is at no node.</summary>
+/// <summary>Assigns each allocated address to one eligible, healthy node. If there is no such node, the address is unassigned.</summary>
 /// <remarks>
-/// The singletons' holder says which addresses and nodes there are. A node that fails is reported by whoever notices first, itself or another one, so that
-/// its addresses need not wait until the singletons run elsewhere. An address moves only if it must, because that ends its connections.
+/// The leader supplies the addresses and nodes. A failure is reported by the first node that detects it, the failed node or another, so that failover need not
+/// wait for a new leader. An address moves only if it must, because that breaks its connections.
 /// </remarks>
 public sealed partial class AddressAssignments : IEntity<AddressAssignments.State>
 {
     public const string PersistenceKind = "address-places";
 
-    /// <summary>How long a node goes on answering whose agent has died, at most. A node that takes over may begin that much earlier.</summary>
+    /// <summary>The longest time that a node keeps announcing an address after its agent has died. A takeover may overlap by that long.</summary>
     public static TimeSpan HeldAtMost { get; } = TimeSpan.FromSeconds(45);
 
     /// <summary>
-    /// How long two nodes may answer for one address whose agents both run, at most. The one that loses it hears so at once, or finds out by itself that it
-    /// may have been cut off. If it has lost nothing but the store, the time counts from when its client notices that.
+    /// The longest time that two nodes with running agents may both announce an address. The node that loses it is notified immediately, or detects that it may
+    /// have been cut off. If it has lost only the store, the time counts from when its store client notices that.
     /// </summary>
     public static TimeSpan SharedAtMost { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How soon another node answers for the addresses of a machine that has died, while the store answers and the other nodes' agents run.
+    /// How soon another node announces the addresses of a dead host, provided that the store is available and the other nodes' agents are running.
     /// </summary>
     public static TimeSpan MovedWithin { get; } = TimeSpan.FromSeconds(5);
 
@@ -40,9 +40,9 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
         {
         }
 
-        /// <summary>All that somebody has, and all members.</summary>
-        /// <param name="Wanted">With the only nodes that may answer for each, in the order of their names; null: all.</param>
-        /// <param name="Nodes">Null for a node that may answer; else why it may not.</param>
+        /// <summary>Sets all allocated addresses and all members.</summary>
+        /// <param name="Wanted">Each address with the only nodes that may announce it, sorted by name; null: all.</param>
+        /// <param name="Nodes">Null for a node that may announce addresses; else why it may not.</param>
         public sealed record Sync(
             ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Wanted, ImmutableSortedDictionary<NodeName, string?> Nodes) : Command
         {
@@ -50,9 +50,10 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
             public ImmutableDictionary<IpAddress, Details> Details { get; init; } = ImmutableDictionary<IpAddress, Details>.Empty;
         }
 
-        /// <summary>Takes all addresses from a node until it returns.</summary>
+        /// <summary>Removes all addresses from a node until it recovers.</summary>
         /// <param name="By">
-        /// Another node that says so. Of two that can't reach each other, only the first one is heard: otherwise both would lose their addresses.
+        /// The other node that reports the failure. If two nodes can't reach each other, only the first report counts: otherwise both would lose their
+        /// addresses.
         /// </param>
         public sealed record Fail(NodeName Node, string Reason, NodeName? By = null) : Command;
 
@@ -65,7 +66,7 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
     /// <param name="WhyNowhere">Why no node may have it, likewise.</param>
     public sealed record Details(AddressBinding? Binding, string? WhyNotHere = null, string? WhyNowhere = null);
 
-    /// <param name="Reason">Why it is there, or why it is nowhere.</param>
+    /// <param name="Reason">Why the address is assigned to this node, or to none.</param>
     /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
     public sealed record Assignment(NodeName? Node, ImmutableArray<NodeName>? Among, string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
     {
@@ -74,18 +75,18 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
 
     public sealed record Failure(string Reason, DateTimeOffset Since);
 
-    /// <param name="Nodes">Those that may answer.</param>
+    /// <param name="Nodes">The nodes that may announce addresses.</param>
     /// <param name="Barred">The other members, and why they may not.</param>
-    /// <param name="Failed">Those of <paramref name="Nodes"/> that can't now.</param>
+    /// <param name="Failed">Those of <paramref name="Nodes"/> that have failed.</param>
     public sealed record State(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Barred,
         ImmutableSortedDictionary<NodeName, Failure> Failed, ImmutableSortedDictionary<IpAddress, Assignment> Places)
     {
         public bool IsFit(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
 
-        /// <summary>The nodes that may and can answer.</summary>
+        /// <summary>The eligible nodes that have not failed.</summary>
         public ImmutableSortedSet<NodeName> FitNodes() => Nodes.Except(Failed.Keys);
 
-        /// <summary>The addresses for which a node answers, in order.</summary>
+        /// <summary>The addresses that a node announces, sorted.</summary>
         public ImmutableArray<IpAddress> At(NodeName node) => [.. Places.Where(p => p.Value.Node == node).Select(p => p.Key)];
     }
 

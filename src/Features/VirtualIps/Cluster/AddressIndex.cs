@@ -5,11 +5,11 @@ using static Fabric.VirtualIps.ClusterAddresses;
 namespace Fabric.VirtualIps;
 
 /// <summary>Finds addresses without a search through all of them, because thousands of Services may ask at once.</summary>
-/// <param name="Taken">All that are held or rest.</param>
-/// <param name="Holders">What each holder's uid has of each family: false is IPv4, true IPv6.</param>
-/// <param name="Shared">Those that are held, by the key under which they are shared.</param>
-/// <param name="Former">Those that rest, by who had them last, whatever its uid.</param>
-/// <param name="ByAge">Those that rest, the longest first.</param>
+/// <param name="Taken">All allocated and quarantined addresses.</param>
+/// <param name="Holders">The address of each owner uid and family: false is IPv4, true IPv6.</param>
+/// <param name="Shared">The allocated addresses, by sharing key.</param>
+/// <param name="Former">The quarantined addresses, by their last owner, ignoring its uid.</param>
+/// <param name="ByAge">The quarantined addresses, oldest first.</param>
 internal sealed record AddressIndex(
     ImmutableSortedSet<IpAddress> Taken,
     ImmutableDictionary<(string Uid, bool IsV6), IpAddress> Holders,
@@ -22,7 +22,7 @@ internal sealed record AddressIndex(
 
     public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Resting.Keys).Aggregate(s_empty, (index, a) => index.With(state, a));
 
-    /// <summary>The state after an event with its index, made from that of the state before.</summary>
+    /// <summary>The state after an event, with an index derived from the previous state's.</summary>
     public static State Follow(State before, State after, ImmutableArray<IpAddress> changed) =>
         after with { Index = changed.Aggregate(before.Index, (index, a) => index.Without(before, a).With(after, a)) };
 
@@ -38,7 +38,7 @@ internal sealed record AddressIndex(
         var first = Taken.IndexOf(range.First);
         if (first < 0)
             return range.First;
-        // Up to the first gap, each address stands as far behind the first one as its number says.
+        // Up to the first gap, each address's offset from the first one equals its offset in the set.
         var (taken, most) = (1, (int)UInt128.Min(range.Size, (UInt128)(Taken.Count - first)));
         while (taken < most)
         {
@@ -79,7 +79,7 @@ internal sealed record AddressIndex(
 
     private static int CountIn(ImmutableSortedSet<IpAddress> addresses, AddressRange range)
     {
-        // Of one that is missing, IndexOf gives the complement of the place that it would have.
+        // For a missing address, IndexOf returns the complement of its insertion index.
         var (first, last) = (addresses.IndexOf(range.First), addresses.IndexOf(range.Last));
         return (last < 0 ? ~last : last + 1) - (first < 0 ? ~first : first);
     }

@@ -8,17 +8,17 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps;
 
 /// <summary>
-/// An address has one holder, or several that share it by one key and have no port in common. A holder has at most one address of each family.
+/// An address has one owner, or several that have the same sharing key and no port in common. An owner has at most one address of each family.
 /// </summary>
 /// <remarks>
-/// Only the singletons' holder writes this stream; should there be two for a moment, compare-and-set keeps them apart. What was given stays with its
-/// holder whatever becomes of the pool, because clients know the address.
+/// Only the leader writes this stream; if there are briefly two leaders, compare-and-set serializes them. An allocated address stays with its owner even if the
+/// pool changes or is deleted, because clients know the address.
 /// </remarks>
 public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 {
     public const string PersistenceKind = "addresses";
 
-    /// <summary>The level of the release that brought the stream. No earlier one reads it, so such events need not wait until an upgrade is final.</summary>
+    /// <summary>The event level of the release that added the stream. Earlier releases don't read it, so its events need no finalized upgrade.</summary>
     public const int FirstEventLevel = 2;
 
     public static ClusterStream<State> Stream { get; } = new(new ClusterAddresses(), IsShared: false, FirstEventLevel);
@@ -35,20 +35,18 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 
         public sealed record RemovePool(string Pool, string Reason) : Command;
 
-        /// <summary>Gives a holder an address of one family. It keeps the one that it has, unless it asks for another that is free.</summary>
-        /// <param name="Pools">Those that serve it, the first one first.</param>
+        /// <summary>Allocates an address of one family. An owner keeps its current address, unless it requests another that is free.</summary>
+        /// <param name="Pools">The matching pools, in order of preference.</param>
         /// <param name="Wished">This address and no other; null: any.</param>
         /// <param name="Known">The address that its clients know, which it gets if that is free.</param>
-        /// <param name="Sharing">Null: it shares its address with nobody.</param>
+        /// <param name="Sharing">Null: it does not share its address.</param>
         public sealed record Give(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Wished = null, IpAddress? Known = null,
             AddressSharing? Sharing = null) : Command
         {
             /// <summary>Whether it has <c>externalTrafficPolicy: Local</c>.</summary>
             public bool IsLocal { get; init; }
 
-            /// <summary>
-            /// The holders with its sharing key that may need the address on another node, by uid, each with its own <see cref="IsLocal"/>.
-            /// </summary>
+            /// <summary>The owners with its sharing key that may need the address on another node, by uid, each with its own <see cref="IsLocal"/>.</summary>
             public ImmutableDictionary<string, bool> Incompatible { get; init; } = ImmutableDictionary<string, bool>.Empty;
 
             /// <summary>The addresses in the statuses of all objects. Another load balancer may have assigned them.</summary>
@@ -57,7 +55,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
 
         public sealed record Return(AddressOwner Holder, IpAddress Address, string Reason) : Command;
 
-        /// <summary>Ends the rest of addresses that have rested by the caller's own clock, unless they have been given or returned since.</summary>
+        /// <summary>Ends quarantines that have expired by the caller's clock, unless the addresses have been allocated or released since.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Rested) : Command;
     }
 
@@ -67,21 +65,21 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
         {
         }
 
-        /// <param name="Address">Null: it has lost the one that it shared, because another holder has one of its new ports. It may ask anew.</param>
+        /// <param name="Address">Null: it has lost its shared address, because another owner uses one of its new ports. It may request a new one.</param>
         public sealed record Given(IpAddress? Address) : Reply;
 
-        /// <summary>It is as the command asks for.</summary>
+        /// <summary>The state matches the command.</summary>
         public sealed record Done : Reply;
     }
 
-    /// <summary>One holder's right to an address.</summary>
+    /// <summary>The allocation of an address to one owner.</summary>
     public sealed record Use(string Pool, AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
 
-    /// <param name="Holder">Who had the address last, and gets it back at once if it comes again.</param>
+    /// <param name="Holder">The last owner, which gets the address back immediately if it is recreated.</param>
     public sealed record AddressQuarantine(string Pool, AddressOwner Holder, DateTimeOffset Since);
 
-    /// <param name="Pools">Those that give addresses, by name.</param>
-    /// <param name="Held">Never without a use.</param>
+    /// <param name="Pools">The active pools, by name.</param>
+    /// <param name="Held">The allocated addresses, each with at least one use.</param>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
         ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,
@@ -104,7 +102,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
             init => (field, _index) = (value, null);
         } = Resting;
 
-        /// <summary>Follows from the rest, so no snapshot has it. In a <c>with</c> it comes last: each change of the rest drops it.</summary>
+        /// <summary>Derived from the other properties, so snapshots omit it. Set it last in a <c>with</c>, because changing the others resets it.</summary>
         internal AddressIndex Index
         {
             get => _index ??= AddressIndex.Of(this);
@@ -115,7 +113,7 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
             ? (address, Held[address].First(u => u.Holder.Uid == holderUid))
             : null;
 
-        /// <summary>How many of a pool's addresses are held, rest, and can be given now.</summary>
+        /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
         public (int Used, int Resting, long Free) Count(ImmutableArray<AddressRange> ranges)
         {
             var (used, resting) = Index.Count(ranges);

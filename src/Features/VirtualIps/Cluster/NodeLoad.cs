@@ -3,13 +3,13 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>How many addresses each node has that can answer for some.</summary>
+/// <summary>Counts the addresses of each node that can announce addresses.</summary>
 public sealed class NodeLoad(IEnumerable<NodeName> nodes)
 {
     private readonly SortedDictionary<NodeName, int> _counts = new(nodes.ToDictionary(n => n, _ => 0));
     private readonly Dictionary<NodeName, uint> _hashes = [];
 
-    /// <returns>False: the node can't answer.</returns>
+    /// <returns>False: the node can't announce addresses.</returns>
     public bool Add(NodeName node)
     {
         if (!_counts.TryGetValue(node, out var count))
@@ -18,7 +18,7 @@ public sealed class NodeLoad(IEnumerable<NodeName> nodes)
         return true;
     }
 
-    /// <summary>The node with the fewest addresses. Among equals it depends on the address, so that not every cluster begins with its first node.</summary>
+    /// <summary>The node with the fewest addresses. Ties are broken by a hash of the address, so that not every cluster starts with its first node.</summary>
     public NodeName? Choose(IpAddress address, ImmutableArray<NodeName>? among)
     {
         var (best, seed) = (((int Count, uint Rank, NodeName Node)?)null, Hash(address.ToString()));

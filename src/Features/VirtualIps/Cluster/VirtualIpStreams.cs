@@ -3,7 +3,7 @@ using Fabric.Cluster;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The streams of virtual IPs, whose whole past is in each node's journal.</summary>
+/// <summary>The virtual IP streams, whose full history is in each node's journal.</summary>
 public static class VirtualIpStreams
 {
     public static FollowedStream<ClusterAddresses.State> Addresses { get; } =

@@ -3,7 +3,7 @@ using Fabric.CommandLine.Output;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The addresses that belong to the cluster as text.</summary>
+/// <summary>Prints the cluster's virtual IPs as text.</summary>
 internal static class AddressesView
 {
     private const int MaxNodesNamed = 5;
@@ -44,7 +44,7 @@ internal static class AddressesView
         nodes.Write(output);
     }
 
-    /// <summary>The nodes that answer for no address although they are members.</summary>
+    /// <summary>Prints the members that can't or may not announce addresses.</summary>
     private static void WriteOthers(AddressesAnswer a, TextWriter output)
     {
         foreach (var others in (a.Nodes ?? []).Where(n => n.Reason is not null).GroupBy(n => (n.State, n.Reason)))

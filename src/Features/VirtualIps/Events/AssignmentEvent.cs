@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The stream <c>address-places/CLUSTER</c>: which node answers for which address of the cluster, and why.</summary>
+/// <summary>The stream <c>address-places/CLUSTER</c>: which node announces each virtual IP, and why.</summary>
 public abstract record AssignmentEvent : IEvent
 {
     private const int MaxNamed = 10;
@@ -19,9 +19,9 @@ public abstract record AssignmentEvent : IEvent
     private static string Names(ImmutableArray<IpAddress> addresses) =>
         $"{string.Join(", ", addresses.Take(MaxNamed))}{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}";
 
-    /// <summary>Which nodes may answer for addresses has changed. Addresses at those that no longer may are placed anew in the same commit.</summary>
-    /// <param name="Barred">Those that may not, or for another reason than before.</param>
-    /// <param name="Left">Those that are no members any more.</param>
+    /// <summary>The set of nodes that may announce addresses has changed. Addresses on nodes that left it are reassigned in the same commit.</summary>
+    /// <param name="Barred">The nodes that have become ineligible, or whose reason has changed.</param>
+    /// <param name="Left">The nodes that are no longer members.</param>
     public sealed record AddressNodesChanged(
         ImmutableArray<NodeName> Added, ImmutableArray<BarredNode> Barred, ImmutableArray<NodeName> Left) : AssignmentEvent
     {
@@ -35,7 +35,7 @@ public abstract record AssignmentEvent : IEvent
         private static string Nodes(ImmutableArray<NodeName> nodes) => nodes.Length == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes)}";
     }
 
-    /// <summary>The node can't answer now, and gets no address before it has returned.</summary>
+    /// <summary>The node can't announce addresses now, and gets none until it recovers.</summary>
     public sealed record AddressNodeFailed(NodeName Node, string Reason, DateTimeOffset At) : AssignmentEvent
     {
         public override string Describe() => $"node {Node} announces no virtual IPs: {Reason}";
@@ -54,18 +54,18 @@ public abstract record AssignmentEvent : IEvent
             $"{(at.Key is { } node ? $"node {node}" : "no node")} announces {Names([.. at.Select(a => a.Address)])}";
     }
 
-    /// <summary>Nobody has these addresses any more, so no node answers for them.</summary>
+    /// <summary>These addresses were released, so no node announces them.</summary>
     public sealed record AddressesLeft(ImmutableArray<IpAddress> Addresses) : AssignmentEvent
     {
         public override string Describe() => $"no node announces {Names(Addresses)} any more: released";
     }
 }
 
-/// <summary>A member that may not answer for addresses.</summary>
+/// <summary>A member that may not announce addresses.</summary>
 public sealed record BarredNode(NodeName Node, string Reason);
 
-/// <param name="Node">Null: no node may or can answer for it.</param>
-/// <param name="Among">The only nodes that may, in the order of their names; null: all.</param>
+/// <param name="Node">Null: no node may or can announce it.</param>
+/// <param name="Among">The only nodes that may announce it, sorted by name; null: all.</param>
 public sealed record AssignedAddress(IpAddress Address,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<NodeName>? Among = null,

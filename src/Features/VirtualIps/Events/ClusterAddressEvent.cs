@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The stream <c>addresses/CLUSTER</c>: addresses that belong to the cluster and not to a node, and who has them.</summary>
+/// <summary>The stream <c>addresses/CLUSTER</c>: the virtual IPs, which belong to the cluster and not to a node, and their owners.</summary>
 public abstract record ClusterAddressEvent : IEvent
 {
     private ClusterAddressEvent()
@@ -13,50 +13,50 @@ public abstract record ClusterAddressEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>A pool is new or has other addresses. Addresses that were given before stay with their holders.</summary>
+    /// <summary>A pool was created, or its ranges changed. Allocated addresses stay with their owners.</summary>
     public sealed record AddressPoolSet(string Pool, ImmutableArray<AddressRange> Ranges) : ClusterAddressEvent
     {
         public override string Describe() => $"address pool {Pool} has {string.Join(", ", Ranges)}";
     }
 
-    /// <summary>No more addresses come from the pool. Those that were given stay with their holders.</summary>
+    /// <summary>The pool assigns no more addresses. Allocated addresses stay with their owners.</summary>
     public sealed record AddressPoolRemoved(string Pool, string Reason) : ClusterAddressEvent
     {
         public override string Describe() => $"address pool {Pool} assigns no more addresses: {Reason}";
     }
 
-    /// <summary>Also says anew by which ports a holder shares an address that it has.</summary>
-    /// <param name="Sharing">Null: the holder has the address for itself.</param>
+    /// <summary>An address was allocated, or the ports with which its owner shares it were updated.</summary>
+    /// <param name="Sharing">Null: the owner does not share the address.</param>
     public sealed record AddressGiven(IpAddress Address, string Pool, AddressOwner Holder, DateTimeOffset At,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressSharing? Sharing = null) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
     }
 
-    /// <summary>The address rests until the quarantine has passed. Before that it is given only to who asks for it, or if no other is left.</summary>
+    /// <summary>The address is quarantined. Meanwhile it is allocated only on request, to its last owner, or if no other address is left.</summary>
     public sealed record AddressReturned(IpAddress Address, AddressOwner Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} was released by {Holder}: {Reason}";
     }
 
-    /// <summary>Anybody may be given these addresses now.</summary>
+    /// <summary>These addresses have left quarantine, and are free for any owner.</summary>
     public sealed record AddressesRested(ImmutableArray<IpAddress> Addresses) : ClusterAddressEvent
     {
         public override string Describe() => $"{string.Join(", ", Addresses)} left quarantine";
     }
 }
 
-/// <summary>The Kubernetes object that has an address.</summary>
+/// <summary>The Kubernetes object that owns an address.</summary>
 /// <param name="Kind">Such as Service.</param>
 /// <param name="Namespace">Empty for a kind without namespaces.</param>
-/// <param name="Uid">Another object of the same name has another one.</param>
+/// <param name="Uid">Distinguishes objects with the same name.</param>
 public sealed record AddressOwner([property: Redact(Sensitive.Identifier)] string Kind, [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Service)] string Name, [property: Redact(Sensitive.Uid)] string Uid)
 {
     public override string ToString() => Namespace.Length == 0 ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";
 }
 
-/// <summary>On what terms a holder shares its address: with those that name the same key, and use other ports.</summary>
+/// <summary>An owner shares its address with owners that have the same key and use different ports.</summary>
 /// <param name="Ports">In ordinal order, each as <c>TCP/80</c>.</param>
 public sealed record AddressSharing(string Key, ImmutableArray<string> Ports)
 {

@@ -16,7 +16,7 @@ public sealed record PastAssignments(AddressAssignments.State? State) : IStateSl
     IStateSlice IStateSlice.Apply(IEvent e) =>
         State is not null && ChangeIn(e) is { } change ? new PastAssignments(VirtualIpStreams.AddressAssignments.Entity.Evolve(State, change)) : this;
 
-    /// <summary>The change of places of which the event is a copy; null if it is none.</summary>
+    /// <summary>The assignment change of which the event is a copy; null for other events.</summary>
     private static AssignmentEvent? ChangeIn(IEvent e) => e is ClusterEventObserved copy && copy.Source.Kind == AddressAssignments.PersistenceKind
         && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known) ? known as AssignmentEvent : null;
 }

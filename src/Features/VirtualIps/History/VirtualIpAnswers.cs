@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The addresses that belong to the cluster, who has them, and which nodes answer for them.</summary>
+/// <summary>The cluster's virtual IPs, their owners, and the nodes that announce them.</summary>
 public static class VirtualIpAnswers
 {
     /// <param name="assignments">Null: not known.</param>
@@ -39,7 +39,7 @@ public static class VirtualIpAnswers
         ];
     }
 
-    /// <exception cref="HistoryException">The journal does not tell who had which address then.</exception>
+    /// <exception cref="HistoryException">The journal does not record the address owners at that moment.</exception>
     public static async Task<AddressesAnswer> AddressesAsync(this PastAnswers answers, CancellationToken cancellationToken)
     {
         var addresses = await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.Addresses, answers.At.State.Ordering, cancellationToken)

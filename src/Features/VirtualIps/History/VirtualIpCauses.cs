@@ -7,10 +7,10 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Says who has an address of the cluster, which node answers for it, and how that came: from the pool to the holder to the node.</summary>
+/// <summary>Explains a virtual IP's owner and announcing node, with the chain of causes from the pool to the owner to the node.</summary>
 internal sealed class VirtualIpCauses(NodeHistory history)
 {
-    /// <returns>Nothing if the address is in no pool, nobody has it, and it does not rest; or if the journal does not know.</returns>
+    /// <returns>Empty if the address is in no pool and is neither allocated nor quarantined, or if the journal does not record it.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<ImmutableArray<AddressFinding>> ExplainAsync(IpAddress address, Moment moment, CancellationToken cancellationToken)
     {
@@ -40,7 +40,7 @@ internal sealed class VirtualIpCauses(NodeHistory history)
     }
 
     /// <summary>The newest event of each kind about the address, the newest kind first. Each was possible only after the next.</summary>
-    /// <param name="holder">Null: nobody has had it.</param>
+    /// <param name="holder">Null: the address is free and has no recorded owner.</param>
     private async Task<CauseChain> ChainAsync(
         IpAddress address, string pool, AddressOwner? holder, Moment moment, CancellationToken cancellationToken)
     {
@@ -63,7 +63,7 @@ internal sealed class VirtualIpCauses(NodeHistory history)
             offered is null ? "the journal no longer has the events that led to it" : null);
     }
 
-    /// <param name="describe">Gives null for events that are not sought.</param>
+    /// <param name="describe">Returns null for events that do not match.</param>
     private async Task<CauseLink?> LastAsync(string kind, long through, Func<IEvent, string?> describe, CancellationToken cancellationToken)
     {
         foreach (var stream in await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{kind}/", cancellationToken))

@@ -21,7 +21,7 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
 
     public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Address = exchange.VirtualIp?.ToString() };
 
-    /// <summary>Why no node announces the address. Every node's journal has the cluster's events, so any one may tell.</summary>
+    /// <summary>Why no node announces the address. Every node's journal has the cluster's events, so any of them will do.</summary>
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
     {
         if (exchange is not { Packet: null, VirtualIp: { Place.Node: null } target })
@@ -46,7 +46,7 @@ public static class VirtualIpProperties
 {
     extension(Exchange exchange)
     {
-        /// <summary>The node that announces the target; null unless a client outside the cluster asks a virtual IP.</summary>
+        /// <summary>The node that announces the target; null unless the packet is from an external client to a virtual IP.</summary>
         public VirtualIpTarget? VirtualIp => exchange.Destination.Find<VirtualIpTarget>();
     }
 

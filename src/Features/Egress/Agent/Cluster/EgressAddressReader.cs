@@ -54,7 +54,7 @@ internal static partial class EgressAddressReader
         return addresses.ToImmutable();
     }
 
-    /// <summary>As the sets of policies are written, whose reader the nodes use.</summary>
+    /// <summary>Formats the selectors like a policy's pod set, because the nodes use the same parser.</summary>
     private static string Pods(EgressAddressSpec spec)
     {
         var namespaces = Labels(spec.NamespaceSelector

@@ -61,7 +61,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Ac
 
     private EgressClaim Read(EgressAddressObject egress) => EgressAddressReader.Read(egress, term.Settings.ClusterCidrs);
 
-    /// <summary>Whether a pool is for an EgressAddress. One that names Services and no EgressAddresses is not.</summary>
+    /// <summary>Whether a pool matches an EgressAddress. A pool that selects only Services does not.</summary>
     private static bool IsFor(AddressPoolObject pool, ObjectMeta egress) =>
         pool.Spec?.EgressSelector is { } selector ? selector.Matches(egress.Labels) : !AddressPoolReader.NamesServices(pool);
 }

@@ -9,8 +9,8 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Each object that gives pods a fixed address to the outside has a number of its own, which their packets carry between nodes.</summary>
-/// <remarks>Only the singletons' holder writes this stream. All nodes follow it, and find out themselves which of their pods an object is for.</remarks>
+/// <summary>Assigns each EgressAddress a unique number, which its pods' packets carry between nodes.</summary>
+/// <remarks>Only the leader writes this stream. Every node follows it, and evaluates the selectors for its own pods.</remarks>
 public sealed class Egresses : IEntity<Egresses.State>
 {
     public const string PersistenceKind = "egress";
@@ -25,14 +25,14 @@ public sealed class Egresses : IEntity<Egresses.State>
         {
         }
 
-        /// <summary>Gives an object a number, and says whom it selects.</summary>
+        /// <summary>Assigns a number to an object, and records which pods it selects.</summary>
         /// <param name="Pods">See <see cref="EgressEvent.EgressSet"/>.</param>
-        /// <param name="Taken">The VNIs of networks, whose packets would be taken for those of an object.</param>
+        /// <param name="Taken">The VNIs of networks, whose packets would be mistaken for an object's.</param>
         public sealed record Set(string Name, string Uid, string Pods, ImmutableArray<Vni> Taken) : Command;
 
         public sealed record Remove(string Uid, string Reason) : Command;
 
-        /// <summary>Ends the rest of numbers that have rested by the caller's own clock, unless they have been given since.</summary>
+        /// <summary>Ends quarantines that have expired by the caller's clock, unless the numbers have been assigned since.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Rested) : Command;
     }
 
@@ -42,7 +42,7 @@ public sealed class Egresses : IEntity<Egresses.State>
         {
         }
 
-        /// <summary>It is as the command asks for.</summary>
+        /// <summary>The state matches the command.</summary>
         public sealed record Done : Reply;
     }
 

@@ -8,17 +8,17 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Egress.Agent;
 
 /// <summary>
-/// The flows by which pods leave the cluster under a fixed address, wherever they run: from their own node through the tunnel to the one that has the address,
-/// and there to the host, which translates them.
+/// The flows that give pods an egress IP on any node: packets go through the tunnel from the pod's node to the node that holds the IP, whose host translates
+/// them.
 /// </summary>
 /// <remarks>
-/// The host of the pod's node has no part in it, and the bridge of the other one judges no policy: both directions pass the pod's own node. A node has these
-/// flows only while an egress object concerns it.
+/// The host of the pod's node is not involved, and the egress node's bridge evaluates no policies, because both directions pass through the pod's node. A node
+/// has these flows only while an egress object applies to it.
 /// </remarks>
 public static class EgressFlows
 {
-    /// <summary>What all egress objects need together. Deterministic: equal input gives equal flows in equal order.</summary>
-    /// <param name="inside">Destinations that pods reach by the host under their own node's address: Services, nodes, and what is never masqueraded.</param>
+    /// <summary>The flows that all egress objects share. Deterministic: equal input gives equal flows in equal order.</summary>
+    /// <param name="inside">Destinations that pods reach through their own host, without an egress IP: Services, nodes, and non-masqueraded CIDRs.</param>
     public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<Cidr> inside, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -27,7 +27,7 @@ public static class EgressFlows
             return [];
         var cookie = new Cookie(EgressFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        // A peer sends answers with any source, so nothing else may pass as one.
+        // A peer may send replies with any source address, so packets that are not replies are dropped.
         Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.NoAnswer,
             OfPeer(Match.Any).Reg(EgressLayout.Number, 0).CtState(CtStates.Trk, CtStates.Rpl));
         foreach (var block in network.ClusterCidrs)
@@ -45,7 +45,7 @@ public static class EgressFlows
             flows.Add(EgressRedirects.Follow(network, cookie, v6));
             var known = OfPeer(Family(v6));
             Commit(known.CtState(CtStates.New | CtStates.Trk));
-            // An earlier connection with these addresses and ports may have come another way, as in BridgeFlows.
+            // An earlier connection with these addresses and ports may have taken a different path, as in BridgeFlows.
             Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.OfEgress, 0));
         }
         Add(PipelineTable.Output, FlowPriority.Output.AnswerToEgress, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.OfEgress, 1),
@@ -59,7 +59,7 @@ public static class EgressFlows
             flows.Add(Flow(cookie, table, priority, match, actions));
     }
 
-    /// <summary>What a peer may send: packets of its own pods to the outside, and answers from there to this node's.</summary>
+    /// <summary>Accepts from a peer the egress traffic of its own pods, and external replies to this node's pods.</summary>
     public static IEnumerable<Flow> ForPeer(NetworkParameters network, Peer peer)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -83,8 +83,8 @@ public static class EgressFlows
         }
     }
 
-    /// <summary>Of a pod of this node: it leaves the cluster only by its egress object.</summary>
-    /// <param name="number">Null: it is not known yet whether an object selects the pod, so it does not leave.</param>
+    /// <summary>The flows that make a local pod's traffic leave the cluster only through its egress object.</summary>
+    /// <param name="number">Null: it is not known yet whether an object selects the pod, so its egress traffic is dropped.</param>
     public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod, EgressNumber? number, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -97,7 +97,7 @@ public static class EgressFlows
             Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
     }
 
-    /// <summary>The way out of an egress object whose address of a family this node has: to the host, which knows the object by the sender's MAC.</summary>
+    /// <summary>The flow for an egress IP that this node holds. It sends packets to the host, which identifies the object by the source MAC.</summary>
     public static Flow Here(NetworkParameters network, EgressNumber number, bool v6, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -107,8 +107,8 @@ public static class EgressFlows
             FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
     }
 
-    /// <summary>The way out of an egress object whose address a peer has. What a peer sends goes no further: it knows less than this node who has it.</summary>
-    /// <param name="peer">Null: nobody has the address, or this node does not reach who has it. The pods are cut off.</param>
+    /// <summary>The flow for an egress IP that a peer holds. Packets from peers are not forwarded, because their sender's state is stale.</summary>
+    /// <param name="peer">Null: no node holds the address, or that node is unreachable. The pods' egress traffic is dropped.</param>
     public static Flow Elsewhere(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);

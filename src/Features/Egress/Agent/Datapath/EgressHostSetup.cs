@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>Has the host translate pods' packets to the egress IPs that this node owns, and route them through the interfaces that hold these.</summary>
+/// <summary>Makes the host translate pods' packets to this node's egress IPs, and route them through the interfaces that hold those IPs.</summary>
 public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, NodeName? Node) : IHostSetup
 {
     public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
@@ -15,7 +15,7 @@ public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, Egr
 
     public void Apply(HostNetwork host, IHostSetup? before)
     {
-        // Their connections keep the translation that they have, and the new rules let none pass under another address than the one that it should have.
+        // Existing connections keep their translation, and the new rules drop any connection whose source is not its current egress IP.
         foreach (var gone in (before as EgressHostSetup)?.Own().Except(Own()) ?? [])
             host.Connections.ForgetTranslatedTo(gone.Address);
         host.Changes.AddRange(EgressRoutes.Reconcile(host.Netlink, Own()));

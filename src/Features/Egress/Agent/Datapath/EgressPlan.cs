@@ -8,7 +8,7 @@ using static Fabric.Datapath.Reconcile.FlowPlan;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>The flows by which pods leave the cluster under a fixed address. Without an egress object in the cluster there are none.</summary>
+/// <summary>The flows of egress IPs. There are none while the cluster has no egress object.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
 public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
@@ -122,6 +122,6 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(PodKind, attachment.ToString());
 
     /// <param name="Known">Null: it is not known whether an object selects the pod.</param>
-    /// <param name="Way">The owner of its object.</param>
+    /// <param name="Way">The flow owner of the pod's egress object.</param>
     private sealed record PlannedPod(PortEvent.AttachmentRequested Request, PodEgress? Known, PersistenceId? Way);
 }

@@ -57,7 +57,7 @@ public static class EgressRedirects
             from.TunId(EgressLayout.AnswerKey.Value).EthType(EtherType), learn);
     }
 
-    /// <summary>Sends a packet to the tunnel end that a learned flow has set.</summary>
+    /// <summary>Sends a packet to the tunnel endpoint that a learned flow has set.</summary>
     internal static Flow Follow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
         cookie, EgressLayout.AddressTable, EgressLayout.RedirectedPriority, Family(v6).Reg(EgressLayout.Redirected, 1),
         [

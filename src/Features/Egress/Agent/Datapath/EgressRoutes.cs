@@ -60,7 +60,7 @@ public static class EgressRoutes
         ];
     }
 
-    /// <summary>A host with source-based routing has the interface's default route in a table of its own, so that one counts from any table.</summary>
+    /// <summary>A host with source-based routing has the interface's default route in a separate table, so default routes are taken from any table.</summary>
     private static List<Route> RoutesFor(RouteNetlink host, AddressFamily family, uint table)
     {
         var link = (int)(table - FirstTable);

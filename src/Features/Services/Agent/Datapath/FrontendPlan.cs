@@ -8,10 +8,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The flows of Services' frontends. Only those of frontends that have changed are made anew.</summary>
+/// <summary>The flows of Service frontends. Only the flows of changed frontends are rebuilt.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
-/// <param name="causeSet">That of the journal of Services.</param>
-/// <param name="nodePorts">Which of the node's addresses have node ports; empty: all.</param>
+/// <param name="causeSet">The cause set of the Services journal.</param>
+/// <param name="nodePorts">The node addresses on which node ports are open; empty: all.</param>
 internal sealed class FrontendPlan(
     BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong causeSet, ServiceScope scope, ImmutableArray<Cidr> nodePorts)
 {
@@ -22,7 +22,7 @@ internal sealed class FrontendPlan(
     private readonly Dictionary<IpAddress, int> _portsOfClusterIps = [];
     private ServiceState _seen = ServiceState.Empty;
 
-    /// <summary>The plan with the flows of these Services.</summary>
+    /// <summary>Returns the plan with the flows of these Services.</summary>
     public Plan Update(Plan plan, ServiceState services)
     {
         if (ReferenceEquals(services, _seen))
@@ -39,7 +39,7 @@ internal sealed class FrontendPlan(
             {
                 var owner = OwnerOf(frontend);
                 var flows = Planned(ServiceFlows.For(network, frontend, _own, causeSet, scope));
-                // Most changes are of endpoints, which concern only groups.
+                // Most changes are endpoint changes, which affect only groups.
                 if (!changed.TryGetValue(owner, out var known) || !known.SequenceEqual(flows))
                     changed[owner] = flows;
             }
@@ -52,7 +52,7 @@ internal sealed class FrontendPlan(
         return changed.ToImmutable();
     }
 
-    /// <summary>A ClusterIP refuses its other ports for as long as it has a frontend. With kube-proxy beside the bridge, that decides.</summary>
+    /// <summary>A ClusterIP rejects its other ports while it has a frontend. If kube-proxy also runs, that is left to kube-proxy.</summary>
     private void Count(ServiceFrontend? frontend, int step, Plan.Builder plan)
     {
         if (scope != ServiceScope.All || frontend?.Addresses[0].Address is not { } address || _own.Contains(address))
@@ -73,7 +73,7 @@ internal sealed class FrontendPlan(
     private ImmutableArray<Flow> ForHost() => scope != ServiceScope.All ? []
         : HostServiceFlows.For(network, _own.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
 
-    /// <summary>The frontend whose flows an owner has; null if it has those of none.</summary>
+    /// <summary>The frontend that a flow owner stands for; null if it stands for none.</summary>
     public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>
         owner.Kind == Kind && uint.TryParse(owner.Key, CultureInfo.InvariantCulture, out var id) ? services.Find(id) : null;
 

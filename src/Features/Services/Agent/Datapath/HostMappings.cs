@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Which places outside of the Services' CIDRs the host leads to the bridge. Changed endpoints change none of it, with one exception.</summary>
+/// <summary>The addresses and ports outside the Service CIDRs that the host forwards to the bridge. With one exception, endpoints don't affect them.</summary>
 /// <remarks>
-/// A server on the node's own network must see outside clients' own addresses where a Service asks for that. It answers them without the bridge, so they
-/// reach it without the bridge too. Not thread-safe; lives on the event loop.
+/// A host-network endpoint must see the source addresses of external clients if its Service requires that. Its replies bypass the bridge, so their requests
+/// bypass it too. Not thread-safe; lives on the event loop.
 /// </remarks>
 internal sealed class HostMappings
 {
@@ -16,7 +16,7 @@ internal sealed class HostMappings
     private ServiceState _seen = ServiceState.Empty;
     private ImmutableArray<ServiceMapping> _all = [];
 
-    /// <returns>The very same array as long as nothing has changed; null if the bridge does not serve the host.</returns>
+    /// <returns>The same array instance as long as nothing has changed; null if the bridge does not serve the host.</returns>
     public ImmutableArray<ServiceMapping>? For(BridgeEvent.BridgeConfigured bridge, ServiceState services)
     {
         if (services.Scope != ServiceScope.All)

@@ -8,21 +8,20 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// The flows by which the node itself and clients outside reach Services, in addition to <see cref="ServiceFlows"/>; and by which pods reach node ports. What
-/// the
-/// host leads here comes by the gateway port, with the host identity as source if the node itself is the client.
+/// The flows, in addition to <see cref="ServiceFlows"/>, by which the node and external clients reach Services, and by which pods reach node ports. Packets
+/// from the host arrive on the gateway port, with the host identity as their source if the node itself is the client.
 /// </summary>
 /// <remarks>
-/// An endpoint must answer to this bridge, which has translated the connection. Pods of this node always do, and peers' pods answer to an address of this
-/// node's block. Whoever is behind the host answers to <see cref="ServicePortal.Client"/>.
+/// An endpoint's replies must return to this bridge, which translated the connection. Those of local pods always do, and pods on peers reply to an address in
+/// this node's pod CIDR. Endpoints reached through the host reply to <see cref="ServicePortal.Client"/>.
 /// </remarks>
 public static class HostServiceFlows
 {
     /// <summary>Pods and the gateway, but neither tunnels nor uplinks: <see cref="PacketSource"/> without its lowest bit.</summary>
     private static readonly Subfield s_podOrGateway = OxmField.Registers[0][1, 3];
 
-    /// <summary>What all Services need together. Deterministic: equal input gives equal flows in equal order.</summary>
-    /// <param name="nodePorts">The node's addresses that have node ports.</param>
+    /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
+    /// <param name="nodePorts">The node addresses on which node ports are open.</param>
     public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<IpAddress> nodePorts, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -60,7 +59,7 @@ public static class HostServiceFlows
                 FlowAction.Load(RegisterLayout.HostAnswer, 0),
                 FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)PipelineTable.ServiceSource, nat: NatAction.Existing),
             ];
-            // The host sends "port unreachable" with an address of its own, and would not take that from another machine.
+            // The host sends "port unreachable" from one of its own addresses, and would drop a packet that arrives with that source.
             if (!v6)
             {
                 Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Error, answer.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
@@ -74,7 +73,7 @@ public static class HostServiceFlows
             Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.ToHost, family, ToHost(network.VirtualMac));
             var translated = host.Reg(RegisterLayout.Translated, 1);
             Commit(translated.CtState(CtStates.New | CtStates.Trk));
-            // As in ServiceFlows: an earlier connection with these addresses and ports may have come another way.
+            // As in ServiceFlows: an earlier connection with these addresses and ports may have taken a different path.
             Commit(translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.ToService, 0));
         }
 
@@ -84,8 +83,8 @@ public static class HostServiceFlows
             ActionList track = [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
             foreach (var block in gateway.PodCidrs.Where(block => block.IsV6 == v6))
                 Add(table, FlowPriority.EndpointConntrack.HostToOwnPod, host.To(block), [.. track]);
-            // An ICMP error gets its new source first. The node itself may report one for a client outside, so the sender does not tell whether the
-            // connection is masqueraded. And the userspace datapath of Open vSwitch 3.1 damages an ICMPv6 error whose source NAT has to change.
+            // An ICMP error gets its new source first. The node itself may send one for an external client, so the sender does not show whether the connection
+            // is masqueraded. Also, the userspace datapath of Open vSwitch 3.1 corrupts an ICMPv6 error whose source NAT has to change.
             var error = host.CtState(CtStates.Rel | CtStates.Trk);
             var translate = ServiceLookupFlows.TranslateError(ConntrackLayout.MasqueradeZone, PipelineTable.ServiceSource);
             var (source, own) = (v6 ? OxmField.Ipv6Src : OxmField.IpSrc, GatewayEndpoint.GatewayOf(gateway.PodCidrs.First(block => block.IsV6 == v6)));
@@ -112,10 +111,10 @@ public static class HostServiceFlows
     }
 
     /// <summary>
-    /// The flows of one frontend: for its node port, and for its addresses that are no ClusterIP. The node itself gets endpoints by the policy for clients
-    /// inside of the cluster, clients outside by that for them.
+    /// The flows of one frontend for its node port and for its addresses other than the ClusterIP. The node itself gets endpoints by the policy for in-cluster
+    /// clients, and external clients by the external traffic policy.
     /// </summary>
-    /// <param name="own">The machine's addresses. A range of allowed clients that has one of them allows the node itself.</param>
+    /// <param name="own">The host's addresses. A source range that contains one of them allows the node itself.</param>
     public static IEnumerable<Flow> For(NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> own, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -138,7 +137,7 @@ public static class HostServiceFlows
             yield break;
         var restricted = frontend.Portal(isRestricted: true);
         var asked = host.To(restricted.Address).TpDst(restricted.Port);
-        // The gateway's addresses lie in the pod CIDR, and a range that names the pods does not mean the nodes.
+        // The gateway's addresses are in the pod CIDR, and a source range that covers the pods is not meant to allow the nodes.
         if (own.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))
         {
             yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 1),

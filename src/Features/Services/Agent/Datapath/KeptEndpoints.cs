@@ -6,14 +6,14 @@ namespace Fabric.Services.Agent;
 
 /// <summary>Keeps the timeouts of the flows that Open vSwitch learns for session affinity equal to their Services'.</summary>
 /// <remarks>
-/// Learning a flow again does not change its timeout. Also, a flow expires after at most 65,535 s without a packet, and a Service may ask for 86,400: a flow
-/// that has expired since the last look comes back for the rest of the time.
+/// Learning a flow again does not change its timeout. Also, a flow's idle timeout is at most 65,535 s, and a Service may ask for 86,400 s: a flow that has
+/// expired since the last check is added again for the remaining time.
 /// </remarks>
 internal sealed class KeptEndpoints
 {
     private ImmutableArray<Flow> _long = [];
 
-    /// <param name="learned">The flows that Open vSwitch has added for clients, as they are now.</param>
+    /// <param name="learned">The current flows that Open vSwitch has learned for clients.</param>
     /// <returns>The flows to add.</returns>
     public ImmutableArray<Flow> Look(ImmutableArray<Flow> learned, ServiceState services)
     {
@@ -34,7 +34,7 @@ internal sealed class KeptEndpoints
 
     private static ushort TimeoutOf(Flow flow, ServiceState services) => (ushort)Math.Min(SecondsOf(flow, services), ushort.MaxValue);
 
-    /// <summary>How many seconds the Service asks for beyond those that a flow can count.</summary>
+    /// <summary>The seconds by which the Service's timeout exceeds a flow's maximum idle timeout.</summary>
     private static int RestOf(Flow flow, ServiceState services) => SecondsOf(flow, services) - ushort.MaxValue;
 
     private static int SecondsOf(Flow flow, ServiceState services) =>

@@ -4,14 +4,14 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Which connections in the bridge a change of a Service makes stale.</summary>
+/// <summary>Finds the bridge's conntrack entries that a Service change makes stale.</summary>
 internal static class ServiceConnections
 {
     /// <summary>
-    /// The requests that end a changed frontend's datagrams to endpoints that it has no more. A UDP client goes on as before until it gets an error, while a
-    /// TCP connection may still be served to its end.
+    /// The conntrack flushes for a changed frontend's UDP connections to removed endpoints. A UDP client keeps sending until it gets an error, whereas a TCP
+    /// connection may still be served until it closes.
     /// </summary>
-    /// <param name="scope">For whom the bridge serves it.</param>
+    /// <param name="scope">The clients for which the bridge serves the frontend.</param>
     public static IEnumerable<CtFlush> StaleAfter(FrontendChange change, ServiceScope scope) => change.Old is not { Protocol: PortRange.Udp } old ? [] :
         (from address in old.Addresses
         let policy = ServiceGroups.PolicyOf(old, address.Kind)
@@ -23,7 +23,7 @@ internal static class ServiceConnections
             Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
         }).Concat(scope == ServiceScope.All && FrontendGroups.IsExternal(old) ? ForPortals(old, change.New) : []);
 
-    /// <summary>The same for those who asked a port of the node or, by the host, another address than the ClusterIP.</summary>
+    /// <summary>The same for connections to a node port or, through the host, to an address other than the ClusterIP.</summary>
     private static IEnumerable<CtFlush> ForPortals(ServiceFrontend old, ServiceFrontend? @new)
     {
         (IpAddress? Address, ushort Port)[] asked =

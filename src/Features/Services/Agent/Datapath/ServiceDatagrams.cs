@@ -7,11 +7,12 @@ using Fabric.Messages;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// Makes the host forget UDP connections to Services that go another way than new ones do. A client that never stops sending would keep the old way for ever.
+/// Deletes the host's conntrack entries of UDP connections to Services that take a different path than new ones would. A client that never stops sending would
+/// otherwise stay on the old path forever.
 /// </summary>
 internal static class ServiceDatagrams
 {
-    /// <summary>Called after routes and rules are as requested, so that no datagram finds the old way again.</summary>
+    /// <summary>Called after routes and rules have been applied, so that no datagram takes the old path again.</summary>
     public static void Settle(HostNetwork host, ServiceHostSetup setup, ImmutableArray<ServiceMapping>? before)
     {
         var (now, connections) = (setup.Mappings, host.Connections);

@@ -8,7 +8,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Services.Agent;
 
 /// <summary>The flows of Services, and the groups that choose their endpoints.</summary>
-/// <param name="nodePorts">Which of the node's addresses have node ports, where the bridge serves these; empty: all.</param>
+/// <param name="nodePorts">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
 public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
 {
     private readonly KeptEndpoints _kept = new();

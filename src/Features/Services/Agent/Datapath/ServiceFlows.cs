@@ -8,15 +8,15 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Services.Agent;
 
 /// <summary>
-/// The flows by which pods reach Services. A packet gets its endpoint's address before the network's connection tracking sees it, so policies, peers and
-/// the endpoint itself see a connection from the client to the endpoint.
+/// The flows by which pods reach Services. A packet is translated to its endpoint before conntrack sees it in the network's zone, so policies, peers and the
+/// endpoint itself see a connection from the client to the endpoint.
 /// </summary>
 public static class ServiceFlows
 {
-    /// <summary>The source of a pod's own connections that a Service has led back to it. Answers to it come to the bridge.</summary>
+    /// <summary>The source address of hairpin connections, which a Service sends back to the client pod. Replies to it go to the bridge.</summary>
     private static readonly IpAddress[] s_itself = [IpAddress.Parse("169.254.1.2"), IpAddress.Parse("100::2")];
 
-    /// <summary>What all Services need together. Deterministic: equal input gives equal flows in equal order.</summary>
+    /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
     public static ImmutableArray<Flow> For(NetworkParameters network, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -34,7 +34,7 @@ public static class ServiceFlows
         Add(PipelineTable.ServiceLoadBalance, FlowPriority.Service.Known,
             Match.Any.Reg(ServiceGroups.IsKept, 1), Goto(PipelineTable.EndpointDnat));
         Add(PipelineTable.ServiceLoadBalance, FlowPriority.Default, Match.Any);
-        // The endpoint that the client had is gone.
+        // The client's previous endpoint no longer exists.
         Add(PipelineTable.EndpointDnat, FlowPriority.Default, Match.Any,
             FlowAction.Load(ServiceGroups.KeptEndpoint, 0), FlowAction.Resubmit((byte)PipelineTable.ServiceLoadBalance));
         foreach (var v6 in new[] { false, true })
@@ -45,7 +45,7 @@ public static class ServiceFlows
         void AddFamily(bool v6)
         {
             var family = Family(v6);
-            // A connection that is older than these flows: its network's zone has it as one to the Service's address, and the host translates it.
+            // A connection that predates these flows: its network's zone tracks it with the Service's address as destination, and the host translates it.
             Add(PipelineTable.ServiceConntrack, FlowPriority.Service.MidStream,
                 family.NwProto(PortRange.Tcp).Reg(RegisterLayout.Former, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
                 FlowAction.Load(RegisterLayout.Former, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.ServiceConntrack));
@@ -69,7 +69,7 @@ public static class ServiceFlows
                 Translate(PipelineTable.Output));
         }
 
-        // A connection with the addresses and ports of an earlier one may have come another way, as in BridgeFlows.
+        // A connection with the addresses and ports of an earlier one may have taken a different path, as in BridgeFlows.
         void AddCommit(Match family)
         {
             var translated = family.Reg(RegisterLayout.Translated, 1);
@@ -98,7 +98,7 @@ public static class ServiceFlows
         Goto(PipelineTable.Output),
     ];
 
-    /// <summary>A pod that a Service leads back to itself gets the packet, whatever policies say. Its source port changes after a clash.</summary>
+    /// <summary>Hairpin traffic is delivered to the pod regardless of policies. A pod's source port is changed after a clash.</summary>
     public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -123,11 +123,11 @@ public static class ServiceFlows
     }
 
     /// <summary>
-    /// The flows of one frontend: one for each address and one for each group, whatever its endpoints are. If clients keep their endpoint, also one for each.
+    /// The flows of one frontend: one per address and one per group, regardless of its endpoints. With session affinity, also one per endpoint.
     /// </summary>
     /// <param name="own">
-    /// The machine's own addresses. A Service's address that the machine itself has stays the machine's. Where the bridge serves everybody, only ClusterIPs do:
-    /// the others are of the machine's interfaces as a rule, and the Service has one port of them.
+    /// The host's addresses. A Service address that the host also has is left to the host. If the bridge serves all clients, this applies only to ClusterIPs:
+    /// the other addresses are usually on the host's interfaces, and the Service takes just one port of them.
     /// </param>
     public static ImmutableArray<Flow> For(
         NetworkParameters network, ServiceFrontend frontend, IReadOnlySet<IpAddress> own, ulong causeSet, ServiceScope scope = ServiceScope.Pods)
@@ -176,11 +176,11 @@ public static class ServiceFlows
         new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, FlowPriority.Conntrack.UnknownPort,
         Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(ServiceGroups.Refused, 1), ServiceGroups.Track);
 
-    /// <summary>Begins the way of a packet that is to a Service.</summary>
+    /// <summary>The actions that start processing a packet to a Service.</summary>
     internal static ActionList Enter(ServiceFrontend frontend, TrafficPolicy policy) =>
         [FlowAction.Load(RegisterLayout.ServiceGroup, ServiceGroups.IdOf(frontend, policy)), Translate(PipelineTable.ServiceConntrack)];
 
-    /// <summary>The flow with which the client's next connections get the same endpoint. Each of them makes it young again.</summary>
+    /// <summary>Learns the flow that sends the client's next connections to the same endpoint. Each of them resets its idle timer.</summary>
     private static LearnAction Learn(ServiceFrontend frontend, Cookie cookie) => new((byte)PipelineTable.ServiceAffinity,
         LearnedPart.Match(OxmField.EthType, frontend.IsV6 ? 0x86ddu : 0x0800u),
         LearnedPart.Match(RegisterLayout.ServiceGroup),
@@ -190,7 +190,7 @@ public static class ServiceFlows
         Priority = FlowPriority.Service.Learned, Cookie = cookie.Value, IdleTimeout = (ushort)Math.Min(frontend.AffinitySeconds, ushort.MaxValue),
     };
 
-    /// <summary>Looks the connection up where Services are translated, and translates what belongs to a known one.</summary>
+    /// <summary>Looks up the connection in the Service zone, and translates packets of a known connection.</summary>
     internal static FlowAction Translate(PipelineTable next) =>
         FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)next, nat: NatAction.Existing);
 }

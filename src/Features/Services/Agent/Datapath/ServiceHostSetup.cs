@@ -6,13 +6,13 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Has the host forward its own connections to Services, and those of outside clients, to the bridge.</summary>
-/// <param name="Refuses">Whether the bridge serves Services, and leaves connections to those without endpoints to the host to refuse.</param>
+/// <summary>Makes the host forward its own connections to Services, and those of external clients, to the bridge.</summary>
+/// <param name="Refuses">Whether the bridge serves Services, and relies on the host to reject connections to those without endpoints.</param>
 /// <param name="Mappings">
-/// Where connections to Services by other addresses than ClusterIPs go. Null: the bridge serves neither the node itself nor clients outside.
+/// The targets of connections to Service addresses other than ClusterIPs. Null: the bridge serves neither the node nor external clients.
 /// </param>
-/// <param name="NodePortCidrs">Which of the node's addresses have node ports; empty: all.</param>
-/// <param name="MinConntrackEntries">The least size of the conntrack table with mappings; 0: its size and timeouts stay as they are.</param>
+/// <param name="NodePortCidrs">The node addresses on which node ports are open; empty: all.</param>
+/// <param name="MinConntrackEntries">The minimum conntrack table size if there are mappings; 0: its size and timeouts are left unchanged.</param>
 public sealed record ServiceHostSetup(
     bool Refuses, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
     : IHostSetup
@@ -63,7 +63,7 @@ public sealed record ServiceHostSetup(
     };
 }
 
-/// <summary>An address and port outside of the Services' CIDRs at which the node forwards connections to a Service.</summary>
+/// <summary>An address and port outside the Service CIDRs at which the node forwards connections to a Service.</summary>
 /// <param name="Address">Null: the node's own addresses.</param>
 /// <param name="ForNode">Where the node's own connections go instead; null: to the same target.</param>
 public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort, ServicePortal? ForNode = null)

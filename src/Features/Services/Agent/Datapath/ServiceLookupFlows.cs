@@ -42,7 +42,7 @@ internal static class ServiceLookupFlows
     public static FlowAction TranslateError(ushort zone, PipelineTable next) =>
         FlowAction.Ct(commit: true, zone: zone, table: (byte)next, nat: NatAction.Existing);
 
-    /// <summary>TCP packets other than a SYN that fit no connection of the zone which was asked last.</summary>
+    /// <summary>TCP packets other than a SYN that match no connection in the zone of the last lookup.</summary>
     public static Match UnknownMidStream(this Match match) =>
         match.NwProto(PortRange.Tcp).CtState(CtStates.Trk, CtStates.Est).TcpFlags(0, TcpFlag.Syn);
 }

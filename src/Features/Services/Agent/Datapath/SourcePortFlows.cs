@@ -48,12 +48,12 @@ internal static class SourcePortFlows
         [
             known.Reg(RegisterLayout.Translated, 1).Reg(ConntrackLayout.ToService, 0),
             known.Reg(RegisterLayout.Translated, 0).Reg(ConntrackLayout.ToService, 1),
-            // The userspace datapath calls the SYN invalid, and tells nothing of the connection that is in its way.
+            // The userspace datapath marks the SYN invalid, and reports nothing about the conflicting connection.
             client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
         ];
         foreach (var clash in clashes)
             yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.PortClash, clash, Goto(PipelineTable.SourcePort));
-        // Later packets of the changed connection are outside the other's window, or the other has ended.
+        // Later packets of the remapped connection are outside the other connection's TCP window, or that connection has ended.
         yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.PortLookUp, client.UnknownMidStream(),
             FlowAction.Load(RegisterLayout.PortChecked, 1),
             FlowAction.Ct(zone: ConntrackLayout.MasqueradeZone, table: (byte)PipelineTable.SourcePort, nat: NatAction.Existing));

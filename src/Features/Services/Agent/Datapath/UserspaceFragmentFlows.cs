@@ -36,7 +36,7 @@ internal static class UserspaceFragmentFlows
     /// IPv4 fragments between a pod and itself. Setting an address would damage the later ones, whose payload the userspace datapath takes for a UDP header
     /// with a checksum. Conntrack changes the address instead, and either direction may create its entry.
     /// </summary>
-    /// <param name="itself">The source under which the pod sees itself.</param>
+    /// <param name="itself">The source address that the pod sees on its hairpin connections.</param>
     public static IEnumerable<Flow> ForHairpin(NetworkParameters network, PodEndpoint pod, IpAddress address, IpAddress itself, Cookie cookie)
     {
         var sent = Match.Any.From(pod.Port).From(address).IpFrag(IpFragment.Yes);

@@ -2,11 +2,11 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>What load balancers read of a node.</summary>
-/// <param name="LastUpdated">When Open vSwitch was in step for the last time.</param>
+/// <summary>The response to a load balancer's health check of a node.</summary>
+/// <param name="LastUpdated">When Open vSwitch was last in sync.</param>
 internal sealed record NodeHealth(DateTimeOffset LastUpdated, DateTimeOffset CurrentTime)
 {
-    /// <summary>False while the node is being deleted; null where that does not count.</summary>
+    /// <summary>False while the node is being deleted; null for a liveness check, which ignores that.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? NodeEligible { get; init; }
 
@@ -19,7 +19,7 @@ internal sealed record NodeHealth(DateTimeOffset LastUpdated, DateTimeOffset Cur
 
 internal sealed record FamilyHealth(DateTimeOffset LastUpdated, bool Healthy);
 
-/// <summary>What load balancers read of a Service's endpoints on a node.</summary>
+/// <summary>The response to a load balancer's health check of a Service's endpoints on a node.</summary>
 /// <param name="LocalEndpoints">How many pods of the node are ready.</param>
 internal sealed record LocalHealth(CheckedService Service, int LocalEndpoints, bool ServiceProxyHealthy);
 

@@ -13,19 +13,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Tells load balancers whether to send this node connections to Services, at the ports where kube-proxy does and in its words.</summary>
+/// <summary>Tells load balancers whether to send Service connections to this node, on the same ports and in the same format as kube-proxy.</summary>
 /// <remarks>
-/// One port says it of the node; a Service with <c>externalTrafficPolicy: Local</c> has another one, which says how many of its endpoints are here. A port that
-/// somebody has, as kube-proxy until it is gone, is tried again. Lives on the event loop; its requests do not.
+/// One port reports the node's health. A Service with <c>externalTrafficPolicy: Local</c> has its own port, which reports the number of local endpoints. A port
+/// that is in use, for example by kube-proxy until it is removed, is retried. Lives on the event loop; its requests do not.
 /// </remarks>
-/// <param name="isInStep">Whether Open vSwitch has what the node serves.</param>
-/// <param name="address">Where it says that of the node. The ports of Services are at the same address.</param>
+/// <param name="isInStep">Whether Open vSwitch is in sync with the node's state.</param>
+/// <param name="address">The address of the node's health check. The Services' health check ports use the same IP address.</param>
 internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold fold, Func<bool> isInStep, OwnNode own, TimeProvider time, AgentLog log)
     : IAgentPart
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    /// <summary>So long may changes be on their way to Open vSwitch; kube-proxy's limit too.</summary>
+    /// <summary>How long changes may take to reach Open vSwitch; kube-proxy has the same limit.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
     private readonly LoopPulse _pulse = new(loop, time);
@@ -96,7 +96,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
             return;
         }
         var (isHealthy, now, isGoing) = (await IsHealthyAsync(context.RequestAborted), time.GetUtcNow(), _isGoing);
-        // A node that goes is to get no new connections. It works until the end, so its liveness is another question.
+        // A node that is being deleted should get no new connections. It keeps working until it is gone, so liveness is reported separately.
         var isLiveness = path == "/livez";
         var family = new FamilyHealth(isHealthy ? now : _inStepAt, isHealthy);
         await WriteAsync(context, isHealthy && (isLiveness || !isGoing), new NodeHealth(family.LastUpdated, now)
@@ -113,7 +113,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
         ServiceFrontend[] frontends = [.. fold.State.Services.Frontends.Where(f => f.HealthCheckNodePort == port)];
         if (frontends.Length == 0)
         {
-            // It has just gone.
+            // The Service has just been removed.
             context.Response.StatusCode = 503;
             return;
         }

@@ -3,10 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Chooses the endpoints by which a node serves a port, as kube-proxy does.</summary>
+/// <summary>Chooses the endpoints that a node uses for a Service port, as kube-proxy does.</summary>
 /// <remarks>
-/// Those that are ready, and if there is none, those that serve while they terminate; for <see cref="TrafficPolicy.Local"/> the same among the node's own.
-/// Hints count if each ready endpoint has them and one is for this node or zone.
+/// These are the ready endpoints or, if there are none, the serving terminating ones. For <see cref="TrafficPolicy.Local"/> the same rule applies to the node's
+/// own endpoints. Topology hints apply if every ready endpoint has them and one is for this node or zone.
 /// </remarks>
 internal static class EndpointChoice
 {

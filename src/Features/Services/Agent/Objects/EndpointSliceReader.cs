@@ -5,12 +5,12 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Reads EndpointSlices of the API as one node sees them. Pure.</summary>
-/// <param name="node">By the name that EndpointSlices have for it: that of its Node object.</param>
+/// <summary>Reads EndpointSlices from the API as one node sees them. Pure.</summary>
+/// <param name="node">The node's name in EndpointSlices, which is the name of its Node object.</param>
 /// <param name="zone">The label <c>topology.kubernetes.io/zone</c> of its Node object; null: it has none.</param>
 public sealed class EndpointSliceReader(string node, string? zone)
 {
-    /// <returns>Null if nodes do not serve it, or if nothing in it serves.</returns>
+    /// <returns>Null if nodes do not proxy the slice, or if it has no usable endpoint.</returns>
     public SliceDefinition? Read(EndpointSliceObject slice)
     {
         if (ServiceObjectReader.IsLeftAlone(slice.Metadata) || slice.AddressType is not ("IPv4" or "IPv6")
@@ -64,7 +64,7 @@ public sealed class EndpointSliceReader(string node, string? zone)
         return found.DrainToImmutable();
     }
 
-    /// <returns>Null if it does not serve.</returns>
+    /// <returns>Null if the endpoint is not serving.</returns>
     private EndpointTraits? TraitsOf(SliceEndpoint endpoint)
     {
         var conditions = endpoint.Conditions ?? new EndpointConditions();

@@ -2,8 +2,8 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Where a Service listens.</summary>
-/// <param name="Address">With a node port, its family's address of all zeros.</param>
+/// <summary>An address, protocol and port on which a Service listens.</summary>
+/// <param name="Address">For a node port, the unspecified address of its family.</param>
 internal readonly record struct ServiceClaim(IpAddress Address, byte Protocol, ushort Port)
 {
     private static readonly (IpAddress V4, IpAddress V6) Node = (IpAddress.V4(0), IpAddress.V6(0));
@@ -13,10 +13,10 @@ internal readonly record struct ServiceClaim(IpAddress Address, byte Protocol, u
     public static ServiceClaim OfNode(bool isV6, byte protocol, ushort port) => new(isV6 ? Node.V6 : Node.V4, protocol, port);
 }
 
-/// <summary>Gives each place to one Service, whoever else claims it.</summary>
+/// <summary>Assigns each address and port to one Service, even if several claim it.</summary>
 /// <remarks>
-/// The API keeps ClusterIPs and node ports apart, but anybody may write any address into <c>externalIPs</c>. A ClusterIP goes before other addresses, then an
-/// older Service before a younger one. So all nodes decide alike.
+/// The API server keeps ClusterIPs and node ports unique, but <c>externalIPs</c> may contain any address. A ClusterIP takes precedence over other addresses,
+/// then an older Service over a newer one, so all nodes decide the same way.
 /// </remarks>
 internal sealed class ServiceClaims
 {
@@ -25,10 +25,10 @@ internal sealed class ServiceClaims
 
     public bool IsHeldBy(ServiceClaim place, ServiceEntry service) => _holders.GetValueOrDefault(place) == service;
 
-    /// <summary>Who has a place that the Service claims.</summary>
+    /// <summary>The Service that owns a claimed address and port.</summary>
     public ServiceEntry HolderOf(ServiceClaim place) => _holders[place];
 
-    /// <param name="lost">Receives a Service that has the place no more.</param>
+    /// <param name="lost">Called with the Service that loses the address and port.</param>
     public void Claim(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> lost)
     {
         if (_holders.TryAdd(place, service))
@@ -43,7 +43,7 @@ internal sealed class ServiceClaims
         lost(holder);
     }
 
-    /// <param name="won">Receives a Service that has the place from here on.</param>
+    /// <param name="won">Called with the Service that takes over the address and port.</param>
     public void Release(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> won)
     {
         var wasHolder = IsHeldBy(place, service);

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>A Service that nodes serve, read and checked. What could not be read is in <see cref="Problems"/>, and everything else holds.</summary>
-/// <param name="Created">Of two Services that claim the same external address and port, the older one has it.</param>
+/// <summary>A parsed and validated Service that nodes serve. Invalid fields are listed in <see cref="Problems"/>, and all others apply.</summary>
+/// <param name="Created">If two Services claim the same external address and port, the older one wins.</param>
 /// <param name="Addresses">Of both families, each address once; the ClusterIPs first, at most one of each family.</param>
 /// <param name="Ports">No two have the same protocol and port, the same protocol and name, or the same protocol and node port.</param>
 public sealed record ServiceDefinition(DateTimeOffset Created, ImmutableArray<ServiceAddress> Addresses, ImmutableArray<PortDefinition> Ports)
@@ -24,14 +24,14 @@ public sealed record ServiceDefinition(DateTimeOffset Created, ImmutableArray<Se
     public ImmutableArray<ServiceProblem> Problems { get; init; } = [];
 }
 
-/// <param name="Name">By which EndpointSlices name it; may be empty.</param>
+/// <param name="Name">The name by which EndpointSlices refer to the port; may be empty.</param>
 /// <param name="Protocol">The IP protocol.</param>
 /// <param name="NodePort">0: none.</param>
 public readonly record struct PortDefinition(string Name, byte Protocol, ushort Port, ushort NodePort = 0);
 
-/// <summary>Something in a Service or one of its EndpointSlices that can't be read or is not supported.</summary>
-/// <param name="Field">Where it stands: <c>spec.ports[1].port</c>, <c>EndpointSlice web-5xq2r, endpoints[3].addresses[0]</c>.</param>
-/// <param name="Value">As the object has it, shortened if it is long; empty if it is missing.</param>
+/// <summary>A field of a Service or one of its EndpointSlices that is invalid or not supported.</summary>
+/// <param name="Field">The field's path: <c>spec.ports[1].port</c>, <c>EndpointSlice web-5xq2r, endpoints[3].addresses[0]</c>.</param>
+/// <param name="Value">The value in the object, truncated if it is long; empty if it is missing.</param>
 /// <param name="Message">What is wrong with it, what that means, and what to write instead.</param>
 public sealed record ServiceProblem(string Field, string Value, string Message)
 {

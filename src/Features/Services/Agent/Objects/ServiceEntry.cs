@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>What is known of one Service, and the ids of its frontends.</summary>
+/// <summary>The known state of one Service, and the ids of its frontends.</summary>
 internal sealed class ServiceEntry(string ns, string name)
 {
     public string Namespace => ns;
@@ -13,10 +13,10 @@ internal sealed class ServiceEntry(string ns, string name)
     /// <summary>Null: it is not known, or nodes do not serve it.</summary>
     public ServiceDefinition? Definition { get; set; }
 
-    /// <summary>By the EndpointSlices' names, which have an order, so that equal input gives equal output.</summary>
+    /// <summary>Sorted by EndpointSlice name, so that equal input gives equal output.</summary>
     public ImmutableSortedDictionary<string, SliceDefinition> Slices { get; set; } = None;
 
-    /// <summary>Those of its frontends.</summary>
+    /// <summary>The ids of its frontends.</summary>
     public List<(FrontendKey Key, uint Id)> Ids { get; } = [];
 
     public bool IsEmpty => Definition is null && Slices.IsEmpty && Ids.Count == 0;
@@ -27,7 +27,7 @@ internal sealed class ServiceEntry(string ns, string name)
     public bool IsClusterAddress(IpAddress address) =>
         Definition is { } known && known.Addresses.Any(a => a.Kind == ServiceAddressKind.Cluster && a.Address == address);
 
-    /// <summary>Where it wants to listen.</summary>
+    /// <summary>The addresses and ports that the Service claims.</summary>
     public IEnumerable<ServiceClaim> Places => Definition is not { } known ? [] :
         from port in known.Ports
         from place in known.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
@@ -43,7 +43,7 @@ internal sealed class ServiceEntry(string ns, string name)
         where places.IsHeldBy(new ServiceClaim(address.Address, port.Protocol, port.Port), this)
         select Frontend(known, port, address.Address.IsV6, places);
 
-    /// <summary>What is wrong with the Service and its EndpointSlices.</summary>
+    /// <summary>The problems of the Service and its EndpointSlices.</summary>
     public IEnumerable<ServiceProblem> Problems(ServiceClaims places)
     {
         foreach (var problem in (Definition?.Problems ?? []).Concat(Slices.Values.SelectMany(s => s.Problems)))
@@ -86,7 +86,7 @@ internal sealed class ServiceEntry(string ns, string name)
     }
 }
 
-/// <summary>What a frontend's id stands for.</summary>
+/// <summary>The key that a frontend's id is assigned to.</summary>
 internal readonly record struct FrontendKey(string PortName, byte Protocol, bool IsV6)
 {
     public static FrontendKey Of(ServiceFrontend frontend) => new(frontend.PortName, frontend.Protocol, frontend.IsV6);

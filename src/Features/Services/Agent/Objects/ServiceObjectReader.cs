@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Reads Services of the API. Pure.</summary>
+/// <summary>Reads Services from the API. Pure.</summary>
 public static class ServiceObjectReader
 {
     /// <summary>Leaves out the Services that another program serves, and the endpoints of headless ones.</summary>
@@ -37,7 +37,7 @@ public static class ServiceObjectReader
         };
     }
 
-    /// <summary>How many problems of one object are told, because people read them.</summary>
+    /// <summary>The maximum number of problems reported for one object, to keep the report readable.</summary>
     internal const int MaxProblems = 20;
 
     internal static bool IsLeftAlone(ObjectMeta metadata) => metadata.Labels is { } labels && (labels.ContainsKey(Headless) || labels.ContainsKey(ProxyName));
@@ -59,9 +59,9 @@ public static class ServiceObjectReader
         Add("spec.clusterIPs", spec.ClusterIPs ?? [], ServiceAddressKind.Cluster);
         Add("spec.externalIPs", spec.ExternalIPs ?? [], ServiceAddressKind.External);
         var ingress = service.Status?.LoadBalancer?.Ingress ?? [];
-        // With Proxy, packets of clients arrive with a node's address, and those of pods are to go to the load balancer.
+        // With ipMode Proxy, client packets arrive addressed to a node, and pod traffic must go through the load balancer.
         Add("status.loadBalancer.ingress", [.. ingress.Select(i => i.IpMode is null or "VIP" ? i.Ip ?? "" : "")], ServiceAddressKind.LoadBalancer);
-        // The ClusterIPs say of which families the Service is.
+        // The ClusterIPs determine the Service's IP families.
         return [.. found.DistinctBy(a => a.Address).Where(a => found.Exists(c => c.Kind == ServiceAddressKind.Cluster && c.Address.IsV6 == a.Address.IsV6))];
 
         void Add(string field, ImmutableArray<string> texts, ServiceAddressKind kind)
@@ -120,7 +120,7 @@ public static class ServiceObjectReader
         return DefaultAffinitySeconds;
     }
 
-    /// <summary>A range that can't be read admits nobody: what was meant to be closed stays closed.</summary>
+    /// <summary>An invalid range admits no client, so a Service that was meant to be restricted stays restricted.</summary>
     private static ImmutableArray<Cidr>? SourceRanges(ImmutableArray<string> texts, List<ServiceProblem> problems)
     {
         if (texts.IsEmpty)

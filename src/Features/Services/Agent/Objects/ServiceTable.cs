@@ -4,8 +4,8 @@ namespace Fabric.Services.Agent;
 
 /// <summary>The cluster's Services as one node serves them. Used on one loop; no clock, no I/O.</summary>
 /// <remarks>
-/// Tell it all Services and all EndpointSlices before the first <see cref="Update"/>, which would remove those that it has not heard of. From then on its
-/// work grows with the Services that have changed.
+/// Set all Services and EndpointSlices before the first <see cref="Update"/>, which would remove any that are missing. After that, its cost is proportional to
+/// the number of changed Services.
 /// </remarks>
 public sealed class ServiceTable
 {
@@ -14,14 +14,14 @@ public sealed class ServiceTable
     private readonly ServiceClaims _places = new();
     private readonly HashSet<uint> _ids = [];
 
-    /// <summary>What may differ from the state, in the order in which it changed.</summary>
+    /// <summary>The Services that may differ from the state, in the order in which they changed.</summary>
     private readonly Queue<ServiceEntry> _changed = [];
 
     private readonly HashSet<ServiceEntry> _isChanged = [];
     private readonly SortedDictionary<string, ImmutableArray<ServiceProblem>> _problems = new(StringComparer.Ordinal);
     private uint _lastId;
 
-    /// <param name="state">What the node has served so far. Its frontends keep their ids.</param>
+    /// <param name="state">The node's previous Service state. Its frontends keep their ids.</param>
     public ServiceTable(ServiceState state)
     {
         _lastId = state.LastId;
@@ -34,7 +34,7 @@ public sealed class ServiceTable
         }
     }
 
-    /// <summary>What is wrong with Services and their EndpointSlices, by <c>namespace/name</c> of the Service.</summary>
+    /// <summary>The problems of Services and their EndpointSlices, by <c>namespace/name</c> of the Service.</summary>
     public IReadOnlyDictionary<string, ImmutableArray<ServiceProblem>> Problems => _problems;
 
     /// <param name="definition">Null: it is gone, or nodes do not serve it.</param>
@@ -49,7 +49,7 @@ public sealed class ServiceTable
         Changed(service);
     }
 
-    /// <param name="definition">Null: it is gone, or nothing in it serves.</param>
+    /// <param name="definition">Null: it was deleted, or has no usable endpoint.</param>
     public void SetSlice(string ns, string slice, SliceDefinition? definition)
     {
         if (_serviceOf.Remove((ns, slice), out var before) && before != definition?.Service)
@@ -70,8 +70,8 @@ public sealed class ServiceTable
     public bool HasChanged => _changed.Count > 0;
 
     /// <summary>Brings the node's state up to date.</summary>
-    /// <param name="state">The one that this has given last.</param>
-    /// <param name="most">How many Services to look at, because the loop has other work too. The rest waits for the next call.</param>
+    /// <param name="state">The state that the last call returned.</param>
+    /// <param name="most">The maximum number of Services to process, because the loop has other work too. The rest wait for the next call.</param>
     /// <returns>The same state if nothing differs.</returns>
     public ServiceState Update(ServiceState state, int most = int.MaxValue)
     {

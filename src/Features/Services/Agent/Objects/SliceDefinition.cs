@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Some endpoints of a Service as one node sees them: those that serve, each at each of the ports.</summary>
+/// <summary>Some endpoints of a Service as one node sees them: the serving ones, each of which listens on all the ports.</summary>
 /// <param name="Service">The Service's name; its namespace is the EndpointSlice's.</param>
 /// <param name="Endpoints">All of one family.</param>
 public sealed record SliceDefinition(string Service, bool IsV6, ImmutableArray<PortDefinition> Ports, ImmutableArray<EndpointDefinition> Endpoints)
@@ -13,17 +13,17 @@ public sealed record SliceDefinition(string Service, bool IsV6, ImmutableArray<P
 
 public readonly record struct EndpointDefinition(IpAddress Address, EndpointTraits Traits);
 
-/// <summary>What a node must know of an endpoint to choose. One that is in several EndpointSlices has the traits with the greatest value.</summary>
+/// <summary>The properties by which a node chooses endpoints. An endpoint in several EndpointSlices has the traits with the greatest value.</summary>
 [Flags]
 public enum EndpointTraits : byte
 {
-    /// <summary>It is not ready, and serves while it terminates.</summary>
+    /// <summary>It is not ready, but is terminating and still serving.</summary>
     None = 0,
 
-    /// <summary>Its hints name zones, this node's among them or not.</summary>
+    /// <summary>It has zone hints, which may or may not include this node's zone.</summary>
     HasZones = 1,
 
-    /// <summary>Clients in this node's zone had best use it.</summary>
+    /// <summary>Clients in this node's zone should prefer it.</summary>
     IsForZone = 2,
 
     HasNodes = 4,

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Addresses that no Service and no endpoint may have: a packet to them would reach something of the node's own, or many.</summary>
+/// <summary>Addresses that no Service or endpoint may have: a packet to them would reach the node itself, or many hosts.</summary>
 internal static class SpecialAddress
 {
     private static readonly (Cidr Block, string Name)[] Blocks =

@@ -9,7 +9,7 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLabel)
 {
     /// <summary>
-    /// How long an agent may be away before its node loses its addresses. A restart is shorter. Without an agent, the node falls silent by itself after
+    /// How long an agent may be down before its node loses its addresses. A restart takes less. Without an agent, the node stops announcing by itself after
     /// <see cref="AddressAssignments.HeldAtMost"/>.
     /// </summary>
     private static readonly TimeSpan AgentAwayFor = TimeSpan.FromSeconds(20);
@@ -21,13 +21,13 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
 
     public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Places => _assignments.State.Places;
 
-    /// <param name="seen">Null while they can't be read: then each address stays among the nodes that it had.</param>
+    /// <param name="seen">Null while the objects can't be read: each address then keeps its candidate nodes.</param>
     public async Task<TimeSpan?> AssignAsync(AddressObservation? seen, CancellationToken cancellationToken)
     {
         // Clusters without address pools have no such stream.
         if (_addresses.State.Held.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
             return null;
-        // A new holder may have to wait for Kubernetes, and must not take addresses for gone that it has not read.
+        // A new leader may have to wait for Kubernetes, and must not treat addresses that it has not read as released.
         if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
             return unread;
         term.Silent.Look(term.Members);
@@ -67,7 +67,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
             : doesLabelBar && IsLeftOut(m.Node) ? leftOut
             : null);
 
-        // Until the objects have been read, what an earlier holder saw counts.
+        // Until the Node objects have been read, the previous leader's result applies.
         bool IsLeftOut(NodeName node) => objects is null
             ? _assignments.State.Barred.GetValueOrDefault(node) == leftOut
             : objects.GetValueOrDefault(node)?.IsLeftOutOfLoadBalancing == true;

@@ -23,7 +23,7 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressAssignme
 
     /// <param name="Nodes">In the order of their names.</param>
     /// <param name="Refused">The other members, and why they may not.</param>
-    /// <param name="IsAll">Whether no member that may announce addresses at all is refused.</param>
+    /// <param name="IsAll">Whether every member that may announce addresses at all is eligible.</param>
     private sealed record Eligible(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Refused, bool IsAll);
 
     public static bool IsLoadBalancerIp(ImmutableArray<ClusterAddresses.Use> uses) =>
@@ -52,7 +52,7 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressAssignme
         return binding is { Interfaces: null, Ports: null } ? null : binding;
     }
 
-    /// <summary>The nodes with endpoints of the Services with the policy Local. A Service that would leave no node to the others does not count.</summary>
+    /// <summary>The nodes with endpoints of all Services with the policy Local. A Service that would leave no common node is ignored.</summary>
     private static ImmutableArray<NodeName>? WithEndpoints(List<AddressClaim> claims, bool isV6)
     {
         ImmutableArray<NodeName>? common = null;

@@ -6,12 +6,12 @@ using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and answers the objects.</summary>
-/// <remarks>Nothing here waits for Kubernetes: the objects are those last seen, and a loop of its own writes the answers.</remarks>
+/// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
+/// <remarks>Nothing here waits for Kubernetes: it uses the objects as last seen, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController
 {
-    /// <summary>Nodes that join wait no longer than for these. The rest follows at once in the next round.</summary>
+    /// <summary>Limits how long joining nodes wait for a round. The remaining addresses follow immediately in the next round.</summary>
     private const int MaxAddressesInRound = 50;
 
     private static readonly ClusterAddresses s_addresses = new();
@@ -58,7 +58,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
     }
 
-    /// <summary>Addresses that no pool may give.</summary>
+    /// <summary>Addresses that no pool may assign.</summary>
     private IEnumerable<(Cidr Cidr, string What)> TakenAddresses() =>
     [
         .. term.Entities.PodCidr.State.ClusterCidrs.Select(c => (c.Cidr, "a cluster CIDR")),
@@ -103,7 +103,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         return null;
     }
 
-    /// <returns>What was refused to each Service that was looked at, by its uid, with a null beside; and when to go on with the others.</returns>
+    /// <returns>The rejections of each processed claim by uid, plus a null entry for each; and when to continue with the other claims.</returns>
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> GiveAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
@@ -112,7 +112,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         var requests = AddressRequests.Of(claims, seen => VerdictOn(seen, held));
         foreach (var (index, (seen, give)) in requests.Index())
         {
-            // This is the only writer of the stream, so what would be refused or changes nothing need not reach the store.
+            // This is the only writer of the stream, so commands that would be rejected or change nothing need not reach the store.
             var decision = s_addresses.Decide(_addresses.State, give, term.Time.GetUtcNow());
             if (decision is Decision.Rejected refused)
                 refusals.Add((seen.Ref.Uid, refused.Reason.Message));

@@ -4,17 +4,15 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// Who watches whom: each node is watched by the next two in the order of their names, so that a node has as much to do in a large cluster as in a small
-/// one.
+/// Decides which nodes probe each other. Each node is watched by two guards, the next two nodes by name, so that the work per node does not grow with the
+/// cluster.
 /// </summary>
-/// <remarks>
-/// Nodes without addresses are watched too. Otherwise a dead one would count as a guard, and be given addresses.
-/// </remarks>
+/// <remarks>Nodes without addresses are watched too. Otherwise a dead one would count as a guard, and be assigned addresses.</remarks>
 public static class AddressGuards
 {
     private const int Count = 2;
 
-    /// <param name="nodes">Those that can answer for addresses. The node itself may be missing.</param>
+    /// <param name="nodes">The nodes that can announce addresses. They need not include the node itself.</param>
     public static ImmutableArray<NodeName> Of(NodeName node, ImmutableSortedSet<NodeName> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -24,8 +22,8 @@ public static class AddressGuards
         return [.. Enumerable.Range(0, Math.Min(Count, others.Count)).Select(i => others[(next + i) % others.Count])];
     }
 
-    /// <summary>The nodes that a node watches; none if it can't answer for addresses itself.</summary>
-    /// <param name="nodes">Those that can.</param>
+    /// <summary>The nodes that a node watches; none if it can't announce addresses itself.</summary>
+    /// <param name="nodes">The nodes that can announce addresses.</param>
     public static ImmutableArray<NodeName> WatchedBy(NodeName node, ImmutableSortedSet<NodeName> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);

@@ -3,10 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Decides what a Service or another claim is to have, and what its status should say.</summary>
+/// <summary>Decides which addresses a Service or another claim should have, and what its status should contain.</summary>
 /// <remarks>
-/// The status tells whose a Service is that names no load balancer. If it has an address that is neither the Service's own nor of a pool for it, another
-/// load balancer has written it, and Fabric leaves the Service alone.
+/// For a Service without a load balancer class, the status shows which load balancer serves it. If it has an address that is neither allocated to the Service
+/// nor in a matching pool, another load balancer has written it, and Fabric leaves the Service alone.
 /// </remarks>
 internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
 {
@@ -14,18 +14,18 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
 
     public bool IsLeftAlone => !seen.IsFabrics && (seen.ShowsHost || seen.Shown.Any(a => !IsOwn(a) && !IsOffered(a)));
 
-    /// <summary>Why an address that the Service has is to come back now, or null.</summary>
+    /// <summary>Why an address of the Service must be released now, or null.</summary>
     /// <remarks>
-    /// A Service that no longer asks loses the address from its status first. Otherwise nobody would know later that it was Fabric who had written it.
+    /// If a Service no longer requests an address, the address is removed from its status first. Otherwise there would be no record that Fabric had written it.
     /// </remarks>
     public string? WhyBack(IpAddress address) => seen.Families.IsEmpty
         ? seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric"
-        // What a faulty spec had asked for before is not known, so nothing changes.
+        // An invalid spec does not show what was requested before, so nothing changes.
         : seen.Fault is not null && !seen.IsService ? null
         : IsLeftAlone ? "another load balancer has given it an address"
         : seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
 
-    /// <summary>What asks for an address of each family; nothing if the Service is not Fabric's to serve.</summary>
+    /// <summary>The commands that request an address of each family; none if Fabric does not serve the Service.</summary>
     /// <remarks>A Service keeps the address in its status in spite of a faulty annotation, or one that names a pool of its former load balancer.</remarks>
     public IEnumerable<ClusterAddresses.Command.Give> Wants() =>
         from isV6 in IsLeftAlone ? [] : seen.Families
@@ -41,7 +41,7 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
             return new ClaimAnswer(seen, _held, null, null);
         if (seen.Families.IsEmpty)
             return new ClaimAnswer(seen, _held, seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
-        // Where no pool exists, another load balancer may still come for it.
+        // If no pool exists, another load balancer may still serve the Service.
         var isNobodys = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
         var requested = seen.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
         var trouble = seen.Fault ?? (isNobodys || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);

@@ -5,16 +5,14 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>
-/// The objects that offer addresses and those that ask for them, as the holder of the singletons follows and answers them while it holds their lease.
-/// </summary>
+/// <summary>The address pools and the objects that request addresses, which the leader watches and updates while it holds the lease.</summary>
 public interface IAddressObjects
 {
-    /// <summary>Raised after each change of what <see cref="Look"/> gives.</summary>
+    /// <summary>Raised after each change of the result of <see cref="Look"/>.</summary>
     ChangeSignal Changed { get; }
 
-    /// <summary>All of them; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
-    /// <remarks>They may be out of date: an object may have changed since, and may not have its last answer yet.</remarks>
+    /// <summary>All objects; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
+    /// <remarks>They may be stale: an object may have changed since, and may not have its latest status yet.</remarks>
     AddressObservation? Look();
 
     /// <inheritdoc cref="IAddressClaimSource.PrepareAsync"/>
@@ -27,7 +25,7 @@ public interface IAddressObjects
     /// </summary>
     void Answer(AddressAnswers answers);
 
-    /// <summary>Follows and answers them until cancelled, and then returns; what fails meanwhile is reported and tried again.</summary>
+    /// <summary>Watches the objects and writes their status until cancelled, and then returns. Failures are reported and retried.</summary>
     Task RunAsync(CancellationToken cancellationToken);
 }
 
@@ -48,22 +46,22 @@ public sealed record PoolObservation(
 
 /// <summary>A Service or another object that asks for addresses, or whose status names some.</summary>
 /// <param name="Families">
-/// Those of a Service's ClusterIPs, or those that another object may have: false is IPv4, true IPv6. Empty if it asks for no address of Fabric.
+/// The IP families of a Service's ClusterIPs, or those that another object may have: false is IPv4, true IPv6. Empty if it requests no address from Fabric.
 /// </param>
 /// <param name="Shown">The addresses in its status.</param>
-/// <param name="Pools">The pools that are for it, the first one first.</param>
+/// <param name="Pools">The matching pools, in order of preference.</param>
 public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
 {
-    /// <summary>Whether it asks for Fabric by name. Other load balancers may serve a Service that names nobody.</summary>
+    /// <summary>Whether it explicitly requests Fabric. Other load balancers may serve a Service without a load balancer class.</summary>
     public bool IsFabrics { get; init; }
 
-    /// <summary>Whether its status names a host, which Fabric never does.</summary>
+    /// <summary>Whether its status has a hostname, which Fabric never writes.</summary>
     public bool ShowsHost { get; init; }
 
     /// <summary>At most one of each family; empty: any will do.</summary>
     public ImmutableArray<IpAddress> Wished { get; init; } = [];
 
-    /// <summary>Null: it shares its addresses with nobody.</summary>
+    /// <summary>Null: it does not share its addresses.</summary>
     public AddressSharing? Sharing { get; init; }
 
     /// <summary>A Service's ports in ordinal order, each as <c>TCP/80</c>.</summary>
@@ -75,13 +73,13 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     /// <summary>The only pool from which it wants a new address; null: any of <see cref="Pools"/>.</summary>
     public string? RequestedPool { get; init; }
 
-    /// <summary>Whether clients outside reach it only at nodes with endpoints of its own (<c>externalTrafficPolicy</c>).</summary>
+    /// <summary>Whether external clients reach it only through nodes that have its endpoints (<c>externalTrafficPolicy</c>).</summary>
     public bool IsLocal { get; init; }
 
-    /// <summary>These nodes; null: it takes connections at every one.</summary>
+    /// <summary>The nodes that have its endpoints; null: it accepts connections on every node.</summary>
     public EndpointLocations? Places { get; init; }
 
-    /// <summary>Why what it asks for can't be read, naming the field; null if it can.</summary>
+    /// <summary>Why its request is invalid, naming the field; null if it is valid.</summary>
     public string? Fault { get; init; }
 
     public bool IsService => Ref.Kind == ServiceObject.Resource.Kind;
@@ -95,7 +93,7 @@ public sealed record EndpointLocations(ImmutableArray<NodeName> V4, ImmutableArr
     public ImmutableArray<NodeName> Of(bool isV6) => isV6 ? V6 : V4;
 }
 
-/// <summary>What the objects should say, by their uids.</summary>
+/// <summary>The desired status of the objects, by uid.</summary>
 public sealed record AddressAnswers(
     ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, ClaimAnswer> Claims)
 {
@@ -110,12 +108,12 @@ public sealed record AddressAnswers(
 
 /// <summary>The status that an AddressPool object should have.</summary>
 /// <param name="Generation">The generation of the spec that this is about.</param>
-/// <param name="Free">Addresses that can be given now; at most <see cref="long.MaxValue"/>.</param>
-/// <param name="Reason">One word in CamelCase, for programs: docs/reference/conditions.md has them all.</param>
-/// <param name="Message">For people: what is wrong and what to do.</param>
+/// <param name="Free">The number of addresses available now; at most <see cref="long.MaxValue"/>.</param>
+/// <param name="Reason">A machine-readable CamelCase word; docs/reference/conditions.md lists them all.</param>
+/// <param name="Message">A human-readable description of the problem and its fix.</param>
 public sealed record PoolReport(long Generation, int Used, long Free, bool IsReady, string Reason, string Message);
 
 /// <param name="Held">All addresses that the claim has.</param>
-/// <param name="Addresses">What the Service's status should name; null leaves it as it is.</param>
-/// <param name="Trouble">Why it lacks an address, or has not the one that it asks for; null if it has all.</param>
+/// <param name="Addresses">The addresses that the Service's status should list; null leaves it unchanged.</param>
+/// <param name="Trouble">Why it lacks an address, or did not get the requested one; null if it has all.</param>
 public sealed record ClaimAnswer(AddressClaim Claim, ImmutableArray<IpAddress> Held, ImmutableArray<IpAddress>? Addresses, string? Trouble);

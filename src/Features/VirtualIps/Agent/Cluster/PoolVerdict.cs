@@ -3,15 +3,15 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Whether a pool may give addresses.</summary>
+/// <summary>Whether a pool may assign addresses.</summary>
 /// <param name="Fault">Why it may not; null if it may.</param>
 internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? Fault)
 {
     public const string Invalid = "Invalid";
     public const string Overlaps = "Overlaps";
 
-    /// <summary>Judges all pools. Of two that overlap, the older one serves, so that a new pool never disturbs one that is in use.</summary>
-    /// <param name="taken">What is in use for something else, each with a name for people.</param>
+    /// <summary>Validates all pools. If two overlap, the older one is used, so that a new pool never disturbs one that is in use.</summary>
+    /// <param name="taken">The CIDRs that are in use for other purposes, each with a description.</param>
     /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. The pools in the verdicts lack them.</param>
     public static ImmutableArray<PoolVerdict> Of(
         ImmutableArray<PoolObservation> pools, IReadOnlyCollection<(Cidr Cidr, string What)> taken, ImmutableSortedSet<IpAddress> reserved)

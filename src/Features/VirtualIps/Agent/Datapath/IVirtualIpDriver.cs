@@ -5,36 +5,36 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// The addresses that the cluster has placed at this machine for now. The machine answers ARP and neighbour solicitations for them, and nothing of its own
-/// can be reached by them.
+/// The virtual IPs that are currently assigned to this host. The host answers ARP requests and neighbor solicitations for them, but its own services can't be
+/// reached at them.
 /// </summary>
 /// <remarks>Every call may be repeated; failures are <see cref="KernelException"/>. Used from the event loop; calls complete on it.</remarks>
 public interface IVirtualIpDriver
 {
-    /// <summary>The kernel counts whole seconds, and looks once a second.</summary>
+    /// <summary>The kernel counts lifetimes in whole seconds, and checks them once a second.</summary>
     static TimeSpan Shortest { get; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Nobody waits longer for a dead machine.</summary>
+    /// <summary>No failover should wait longer than this for a dead host.</summary>
     static TimeSpan Longest { get; } = TimeSpan.FromDays(1);
 
-    /// <summary>Holds exactly these addresses, and lets go of all others. New ones are announced to the neighbours, which goes on in the background.</summary>
-    /// <param name="addresses">Empty: the machine lets go of all.</param>
+    /// <summary>Configures exactly these addresses, and removes all others. New ones are announced to the neighbors in the background.</summary>
+    /// <param name="addresses">Empty: the host releases all addresses.</param>
     /// <param name="atMost">
-    /// From <see cref="Shortest"/> to <see cref="Longest"/>: when the machine has let go of them unless this is called again. The kernel itself counts, so a
-    /// machine whose agent has died falls silent too. It may do so up to two seconds earlier.
+    /// From <see cref="Shortest"/> to <see cref="Longest"/>: the addresses expire within this time unless this is called again. The kernel enforces the
+    /// lifetime, so a host whose agent has died stops announcing too. They may expire up to two seconds earlier.
     /// </param>
     /// <exception cref="KernelException">
-    /// Some can't be held: the message says which, why, and what to do. All others are held as asked, and what was to go is gone.
+    /// Some addresses can't be added: the message says which, why, and what to do. All others are configured, and unwanted ones are removed.
     /// </exception>
     Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken);
 
     /// <summary>Extends the lifetime of the addresses that the machine holds, and changes nothing else.</summary>
     Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken);
 
-    /// <summary>The addresses that the machine holds now, in order; an earlier agent may have taken them.</summary>
+    /// <summary>The host's current virtual IPs, sorted; an earlier agent may have added them.</summary>
     Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>An address that a machine is to hold.</summary>
+/// <summary>A virtual IP to configure on a host.</summary>
 /// <param name="Binding">Null: on the interface whose subnet has it, with unknown ports.</param>
 public sealed record VirtualIp(IpAddress Address, AddressBinding? Binding = null);

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Floating addresses as addresses of the kernel that end by themselves, with a table of nftables before the machine's own servers.</summary>
+/// <summary>Configures virtual IPs as kernel addresses with a lifetime. An nftables table blocks access to the host's own services at them.</summary>
 /// <remarks>Any thread; the work runs on pool threads.</remarks>
 public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 {
@@ -16,10 +16,10 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 
     private const int MaxNames = 5;
 
-    /// <summary>EACCES: the kernel's answer to an address of IPv6 on a device that is to have none.</summary>
+    /// <summary>EACCES: the kernel's error for adding an IPv6 address to an interface on which IPv6 is disabled.</summary>
     private const int AccessDenied = 13;
 
-    /// <summary>The kernel looks for addresses that have ended once a second.</summary>
+    /// <summary>The kernel checks for expired addresses once a second.</summary>
     private static readonly TimeSpan LateBy = TimeSpan.FromSeconds(1);
 
     private readonly Lock _holding = new();
@@ -30,7 +30,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
     private readonly TimeProvider _time;
 
     /// <summary>Works in the namespace of the calling thread.</summary>
-    /// <param name="underlay">The node's own addresses between nodes. Their device gets what is in no device's subnet.</param>
+    /// <param name="underlay">The node's underlay addresses. Their interface gets the virtual IPs that are in no interface's subnet.</param>
     /// <param name="failed">Receives the failures of announcements, which have no caller to report to.</param>
     /// <exception cref="SystemCallException">The kernel refuses a socket.</exception>
     /// <exception cref="NftablesException">nftables is missing.</exception>
@@ -81,7 +81,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
                 faults.Add((address, fault, false));
         }
         var stays = there[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
-        // Nobody may reach the machine by an address: refuse there before it comes, and until it has gone.
+        // The host must never be reachable at a virtual IP: the reject rule comes before the address is added, and stays until it is removed.
         foreach (var gone in stays[false])
             _host.DeleteAddress(gone);
         _guard.Write([.. addresses.Where(a => wanted.ContainsKey(a.Address))]);
@@ -89,7 +89,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         Put(wanted, timeLeft, faults);
     }
 
-    /// <param name="faults">Those found so far.</param>
+    /// <param name="faults">The faults found so far.</param>
     private void Put(IEnumerable<KeyValuePair<IpAddress, Link>> wanted, Func<TimeSpan> timeLeft,
         List<(IpAddress Address, string Fault, bool IsTransient)> faults)
     {
@@ -131,7 +131,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         $"{string.Join(", ", same.Take(MaxNames).Select(f => f.Address))}{(same.Count() > MaxNames ? $" and {same.Count() - MaxNames} more" : "")} "
             + $"can't be held here: {same.Key}"));
 
-    /// <summary>Frees what it works with. Addresses stay until their time is over.</summary>
+    /// <summary>Releases its resources. The addresses remain until they expire.</summary>
     public void Dispose()
     {
         _announcements.Dispose();

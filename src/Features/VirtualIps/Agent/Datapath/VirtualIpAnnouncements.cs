@@ -6,16 +6,16 @@ using Fabric.Linux.Route;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Tells the neighbours of new floating addresses: at once and again in the next seconds, because one frame may be lost or come too early.</summary>
+/// <summary>Announces new virtual IPs to the neighbors: immediately and again over the next seconds, because a frame may be lost or arrive too early.</summary>
 /// <remarks>
-/// Later announcements correct neighbors that have meanwhile heard from a previous owner. They come only with a renewal, when the agent knows that the
-/// address is still its own.
+/// Later announcements correct neighbors that have since received one from a previous owner. They are sent only on renewal, when the agent knows that it still
+/// owns the address.
 /// </remarks>
-/// <param name="holding">Held while addresses change, so that none is announced that has just gone to another machine.</param>
-/// <param name="failed">Receives what could not be sent.</param>
+/// <param name="holding">Held while addresses change, so that an address that has just moved to another node is not announced.</param>
+/// <param name="failed">Receives send failures.</param>
 internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, TimeProvider time, Action<string> failed) : IDisposable
 {
-    /// <summary>In all, as MetalLB does.</summary>
+    /// <summary>The total number of initial announcements, as in MetalLB.</summary>
     private const int Times = 5;
 
     /// <summary>Unsolicited advertisements must be at least a second apart (RFC 4861, 7.2.6).</summary>
@@ -24,7 +24,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
     /// <summary>The kernel of a previous owner without a running agent answers for up to 45 s. Each renewal within this time announces.</summary>
     private static readonly TimeSpan ContestedFor = TimeSpan.FromSeconds(60);
 
-    /// <summary>Afterwards, for conflicts that this node can't notice, such as a partition of the link.</summary>
+    /// <summary>The interval after that, for conflicts that this node can't detect, such as a partition of the link.</summary>
     private static readonly TimeSpan RefreshEvery = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<IPAddress, (long First, long Last)> _announced = [];
@@ -34,15 +34,15 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
     private bool _isRunning;
     private string? _reported;
 
-    /// <summary>Forgets all other addresses, which count as new when they come back. The caller has the lock.</summary>
+    /// <summary>Forgets all other addresses, which count as new when they come back. The caller holds the lock.</summary>
     public void KeepOnly(IEnumerable<IPAddress> addresses)
     {
         foreach (var gone in _announced.Keys.Except(addresses).ToList())
             _announced.Remove(gone);
     }
 
-    /// <summary>Announces those that are new or due. The caller has the lock.</summary>
-    /// <param name="held">All addresses that the machine has on interfaces with a link.</param>
+    /// <summary>Announces the addresses that are new or due. The caller holds the lock.</summary>
+    /// <param name="held">All virtual IPs that the host has on interfaces with a link.</param>
     public void Renewed(IReadOnlyCollection<IPAddress> held)
     {
         KeepOnly(held);
@@ -88,7 +88,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
         }
     }
 
-    /// <summary>Sends for those that the kernel still has: it may have ended one by itself.</summary>
+    /// <summary>Announces only addresses that the kernel still has, because one may have expired.</summary>
     private void Send(Func<IPAddress, bool> isWanted)
     {
         string? failure = null;
@@ -97,7 +97,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
             var links = host.ListLinks().ToDictionary(l => l.Index);
             foreach (var there in host.ListAddresses().Where(a => ManagedAddress.Is(a) && isWanted(a.Address)))
             {
-                // A tunnel without link addresses needs no announcement.
+                // A tunnel without a MAC address needs no announcement.
                 if (links.GetValueOrDefault(there.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)
                     failure = TrySend(link, there.Address) ?? failure;
             }

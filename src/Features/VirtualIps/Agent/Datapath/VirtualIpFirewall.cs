@@ -5,13 +5,13 @@ using Fabric.Linux.Nftables;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// Refuses whatever is for the machine itself at a floating address. Connections to Services and answers to pods never come there: they were translated
-/// before. While the machine holds no address there is no table.
+/// Rejects traffic to the host itself at a virtual IP. Connections to Services and replies to pods are not affected, because they are translated earlier. The
+/// table exists only while the host has a virtual IP.
 /// </summary>
 /// <remarks>
-/// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own
-/// destination: the first translation of a connection stands, and it reaches the machine itself. A connection to a Service's port must get as far as
-/// kube-proxy, so it carries <see cref="ManagedAddress.PacketMark"/> through the NAT chains, which portmap is configured to leave alone.
+/// Node ports and host ports match every local address. So a connection to a port that the address's Services lack is first translated to its own destination:
+/// only a connection's first translation applies, so it reaches the host itself. A connection to a Service's port must reach kube-proxy, so it carries
+/// <see cref="ManagedAddress.PacketMark"/> through the NAT chains, and portmap is configured to ignore that mark.
 /// </remarks>
 internal sealed class VirtualIpFirewall : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class VirtualIpFirewall : IDisposable
     /// <summary>kube-proxy's IPVS takes connections to Services in the same hook, at 98 and 99.</summary>
     private const int AfterIpvs = 110;
 
-    /// <summary>Just behind conntrack, at -200, and so before the NAT chains of Fabric, kube-proxy and other plugins.</summary>
+    /// <summary>Just after conntrack, at -200, and so before the NAT chains of Fabric, kube-proxy and other plugins.</summary>
     private const int BeforeAllNat = -190;
 
     /// <summary>The kernel runs all NAT chains of these hooks at -100.</summary>
@@ -32,8 +32,8 @@ internal sealed class VirtualIpFirewall : IDisposable
     private readonly OwnedTable _table = new($"inet {Table}");
     private HashSet<(string Set, string Element)> _elements = [];
 
-    /// <summary>Refuses at exactly these addresses. A change of one changes one element of a set.</summary>
-    /// <exception cref="NftablesException">nft declines; all is as before.</exception>
+    /// <summary>Applies the rules to exactly these addresses. A changed address updates only its set elements.</summary>
+    /// <exception cref="NftablesException">nft rejects the change; nothing is modified.</exception>
     public void Write(ImmutableArray<VirtualIp> addresses)
     {
         var elements = addresses.SelectMany(ElementsOf).ToHashSet();
@@ -126,6 +126,6 @@ internal sealed class VirtualIpFirewall : IDisposable
     private static string Commands(string verb, IEnumerable<(string Set, string Element)> elements) => string.Concat(elements
         .GroupBy(e => e.Set, e => e.Element).Select(set => $"{verb} element inet {Table} {set.Key} {{ {string.Join(", ", set)} }}\n"));
 
-    /// <summary>Frees what it is written with; the table stays.</summary>
+    /// <summary>Releases its resources; the table remains.</summary>
     public void Dispose() => _table.Dispose();
 }

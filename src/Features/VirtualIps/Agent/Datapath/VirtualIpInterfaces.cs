@@ -5,17 +5,17 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Finds the device at whose link a floating address is asked for.</summary>
-/// <param name="links">The machine's devices.</param>
-/// <param name="own">The machine's own addresses.</param>
-/// <param name="underlay">Where the machine reaches other nodes.</param>
+/// <summary>Finds the interface on which a virtual IP is announced.</summary>
+/// <param name="links">The host's interfaces.</param>
+/// <param name="own">The host's own addresses.</param>
+/// <param name="underlay">The node's underlay addresses.</param>
 internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<InterfaceAddress> own, ImmutableArray<IpAddress> underlay)
 {
     private readonly Dictionary<int, Link> _links = links.ToDictionary(l => l.Index);
     private readonly ILookup<IpAddress, InterfaceAddress> _own = own.ToLookup(a => IpAddress.From(a.Address));
 
-    /// <summary>The device whose subnet has the address, else the underlay's.</summary>
-    /// <param name="interfaces">If not null, the first of these devices instead. Devices with a link are preferred in both cases.</param>
+    /// <summary>The interface whose subnet contains the address, else the underlay interface.</summary>
+    /// <param name="interfaces">If not null, the first of these interfaces is used instead. Interfaces with a link are preferred in both cases.</param>
     /// <param name="fault">If there is none: why, and what to do.</param>
     public Link? Find(IpAddress address, ImmutableArray<string>? interfaces, out string fault)
     {

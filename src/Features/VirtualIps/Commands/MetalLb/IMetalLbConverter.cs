@@ -3,13 +3,13 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Converts MetalLB's objects of another way to announce pools than ARP and NDP.</summary>
+/// <summary>Converts MetalLB's objects for an announcement protocol other than ARP and NDP.</summary>
 public interface IMetalLbConverter : IContribution
 {
     /// <summary>As kubectl names them.</summary>
     IEnumerable<string> Resources { get; }
 
-    /// <summary>What it converts, for the command's help: what follows "MetalLB's pools".</summary>
+    /// <summary>Names the converted objects in the command's help, after "MetalLB's pools".</summary>
     string Description { get; }
 
     /// <summary>The kind of its advertisements.</summary>

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>The fields of MetalLB's objects that the conversion reads. Any other is named, also one of a later version of MetalLB.</summary>
+/// <summary>The fields of MetalLB's objects that the conversion reads. Any other field is reported, including those of later MetalLB versions.</summary>
 internal static class MetalLbFields
 {
     private static readonly Dictionary<string, string[]> s_read = new(InstalledFeatures.Of<IMetalLbConverter>().SelectMany(f => f.Fields))

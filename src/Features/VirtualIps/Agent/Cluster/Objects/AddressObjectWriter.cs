@@ -7,13 +7,13 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Writes to AddressPools and the objects with claims until they match their answers, and leaves matching ones alone.</summary>
 /// <remarks>
-/// Each write applies only to the version that was read. After a conflict the watch brings the newer one, and with it a new answer. Used on one loop.
+/// Each write applies only to the version that was read. After a conflict, the watch delivers the newer version, which gets a new answer. Used on one loop.
 /// </remarks>
 internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, Action<string> report)
 {
     public const string Pending = "FabricAddressPending";
 
-    /// <summary>Another load balancer may serve a Service that names none, and needs a moment for it.</summary>
+    /// <summary>Another load balancer may serve a Service without a load balancer class, and needs a moment to do so.</summary>
     private static readonly TimeSpan PendingFor = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);
@@ -24,15 +24,15 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     private readonly Backoff _backoff = new(MaxRetryAfter);
     private string? _fault;
 
-    /// <summary>What was last written to an object, or was declined.</summary>
-    /// <param name="Version">The version that it was written to. The API server drops fields that its schema lacks, so it may be there still.</param>
-    /// <param name="DeclinedAt">A reading of the clock's timestamp; null: it was taken.</param>
+    /// <summary>The last write to an object, whether accepted or rejected.</summary>
+    /// <param name="Version">The version that was patched. The API server drops fields that its schema lacks, so the version may be unchanged.</param>
+    /// <param name="DeclinedAt">A clock timestamp; null: the write was accepted.</param>
     private sealed record Attempt(string Version, object Answer, long? DeclinedAt);
 
-    /// <param name="Since">A reading of the clock's timestamp.</param>
+    /// <param name="Since">A clock timestamp.</param>
     private sealed record Trouble(string Text, long Since, bool IsSaid);
 
-    /// <returns>The time until something is left to write; null if only a new answer leads to the next write.</returns>
+    /// <returns>The time until the next write is due; null if only a new answer triggers one.</returns>
     public async Task<TimeSpan?> WriteAsync(
         IEnumerable<AddressPoolObject> pools, ImmutableArray<ClaimObject> claims, AddressAnswers answers, CancellationToken cancellationToken)
     {
@@ -60,7 +60,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         }
         catch (KubernetesException e) when (e.IsTransient)
         {
-            // The other objects would only wait for the same deadline.
+            // Writes to the other objects would only run into the same timeout.
             (fault, next) = (e.Message, e.RetryAfter ?? _backoff.Next());
         }
         if (fault is not null && fault != _fault)
@@ -87,18 +87,18 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)
             {
-                // The object has changed or is gone, which the watch will say.
+                // The object has changed or was deleted, which the watch will report.
             }
             catch (KubernetesException e) when (!e.IsTransient)
             {
-                // It may concern this object alone, so the others have their turn.
+                // The error may affect only this object, so the others are still written.
                 _attempts[uid] = new Attempt(version, answer, time.GetTimestamp());
                 (next, fault) = (Sooner(next, MaxRetryAfter), fault ?? e.Message);
             }
         }
     }
 
-    /// <summary>Says by an Event why an object lacks an address, once it has lacked it for a while.</summary>
+    /// <summary>Writes an Event that explains why an object has no address, once it has been pending for a while.</summary>
     private async Task<TimeSpan?> SayAsync(AddressClaim claim, string apiVersion, string? text, CancellationToken cancellationToken)
     {
         var uid = claim.Ref.Uid;

@@ -43,7 +43,7 @@ public static class AddressPoolReader
 
     public static bool NamesServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
 
-    /// <summary>Whether a pool is for a Service. One that selects only other objects is not.</summary>
+    /// <summary>Whether a pool matches a Service. A pool that selects only other kinds of objects does not.</summary>
     public static bool IsFor(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || NamesServices(pool))
         && (pool.Spec?.Namespaces is not { IsEmpty: false } namespaces || namespaces.Contains(service.Namespace!))
         && (pool.Spec?.ServiceSelector is not { IsEmpty: false } selector || selector.Matches(service.Labels));
@@ -78,9 +78,7 @@ public static class AddressPoolReader
             : $"{path} must be ADDRESS/PREFIX with the host bits zero, FIRST-LAST or an address, not '{text}'");
     }
 
-    /// <summary>
-    /// Without a subnet's own address and the broadcast address, which some routers and clients treat in ways of their own (RFC 919; RFC 4291, 2.6.1).
-    /// </summary>
+    /// <summary>Excludes the network and broadcast addresses, which some routers and clients treat specially (RFC 919; RFC 4291, 2.6.1).</summary>
     private static AddressRange HostsOf(Cidr cidr) => cidr.Size <= 2
         ? new AddressRange(cidr.Network, cidr.Last)
         : new AddressRange(cidr.At(1), cidr.IsV6 ? cidr.Last : cidr.At(cidr.Size - 2));

@@ -11,7 +11,7 @@ public static class AddressStatus
 {
     private const string Ready = "Ready";
 
-    /// <returns>Null if the status says it already, or if the spec has changed since and needs a new answer first.</returns>
+    /// <returns>Null if the status matches already, or if the spec has changed since and needs a new answer first.</returns>
     public static string? Of(AddressPoolObject pool, PoolReport report, DateTimeOffset now)
     {
         if (report.Generation != pool.Metadata.Generation)
@@ -28,7 +28,7 @@ public static class AddressStatus
             });
     }
 
-    /// <summary>All conditions with a new <see cref="Ready"/>, and whether that says what the old one did.</summary>
+    /// <summary>All conditions with a new <see cref="Ready"/> condition, and whether it equals the old one.</summary>
     public static (JsonArray All, bool IsSame) Conditions(
         ImmutableArray<ObjectCondition> old, bool isReady, string reason, string message, DateTimeOffset now)
     {
@@ -38,7 +38,7 @@ public static class AddressStatus
         return (new JsonArray([.. all.Select(Of)]), (was?.Status, was?.Reason, was?.Message) == (status, reason, message));
     }
 
-    /// <summary>A Service's; only the address is given, because the API server knows the rest.</summary>
+    /// <summary>A Service's status. Only the addresses are set, because the API server fills in the rest.</summary>
     public static string Of(string resourceVersion, ImmutableArray<IpAddress> addresses) => Text(resourceVersion, new JsonObject
     {
         ["loadBalancer"] = new JsonObject { ["ingress"] = new JsonArray([.. addresses.Select(a => new JsonObject { ["ip"] = a.ToString() })]) },

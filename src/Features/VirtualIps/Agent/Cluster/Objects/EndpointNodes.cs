@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Which nodes have endpoints of which Service. A cluster has many EndpointSlices, so it follows them only once somebody asks.</summary>
+/// <summary>Tracks which nodes have endpoints of each Service. A cluster has many EndpointSlices, so the watch starts only on first use.</summary>
 /// <remarks>Used on one loop.</remarks>
 internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Action<string> report)
 {
@@ -14,7 +14,7 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Actio
     private (object Slices, ILookup<ObjectKey, Slice> ByService)? _taken;
 
     /// <param name="Ready">The nodes with endpoints that take new connections.</param>
-    /// <param name="Terminating">Those whose endpoints still serve while they end; they count if there are no others.</param>
+    /// <param name="Terminating">The nodes with serving terminating endpoints; they count only if no endpoint is ready.</param>
     private sealed record Slice(ObjectKey Service, bool IsV6, ImmutableArray<NodeName> Ready, ImmutableArray<NodeName> Terminating)
     {
         public static Slice? Of(EndpointSliceObject slice)
@@ -34,7 +34,7 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Actio
 
     public ChangeSignal Changed => _slices.Changed;
 
-    /// <summary>Whether all have been read. The first call has them read.</summary>
+    /// <summary>Whether all EndpointSlices have been read. The first call starts the watch.</summary>
     public bool AreKnown()
     {
         _asked.Set();

@@ -4,7 +4,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>A kind of Kubernetes object that claims addresses of pools. An instance serves one term of the singletons' holder.</summary>
+/// <summary>A kind of Kubernetes object that claims addresses from pools. An instance serves one leader term.</summary>
 public interface IAddressClaimSource
 {
     /// <summary>The objects as last read, for writing their statuses.</summary>

@@ -6,15 +6,15 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>The cluster's AddressPools, and the objects that claim their addresses. An instance serves one term of the singletons' holder.</summary>
+/// <summary>The cluster's AddressPools, and the objects that claim their addresses. An instance serves one leader term.</summary>
 /// <remarks>Used on one loop.</remarks>
-/// <param name="others">The kinds of claims beside Services.</param>
+/// <param name="others">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
-/// <param name="report">Receives a sentence about a failure, once for as long as it lasts.</param>
+/// <param name="report">Receives a failure message, only once while the failure lasts.</param>
 public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> others, NodeName node, TimeProvider time,
     Action<string> report) : IAddressObjects
 {
-    // A cluster whose manifests are of an earlier release lacks the kind.
+    // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
         new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, report) { MayBeAbsent = true };
 

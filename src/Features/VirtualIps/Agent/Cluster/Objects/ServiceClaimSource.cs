@@ -31,7 +31,7 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
         _services.RunAsync(cancellationToken), _services.Changed.ForwardAsync(changed, cancellationToken),
         _endpoints.RunAsync(cancellationToken), _endpoints.Changed.ForwardAsync(changed, cancellationToken));
 
-    /// <summary>A Service of which something is to be known, with the labels that pools select by.</summary>
+    /// <summary>A Service that requests or has an address, with the labels that pools select by.</summary>
     private sealed record Request(AddressClaim Claim, ObjectMeta Metadata)
     {
         public static Request? Of(ServiceObject service) => ServiceRequestReader.Read(service) is { } claim

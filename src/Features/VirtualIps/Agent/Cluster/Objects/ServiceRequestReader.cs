@@ -11,10 +11,10 @@ internal static class ServiceRequestReader
     /// <summary>The <c>loadBalancerClass</c> that means Fabric.</summary>
     public const string Class = "fabric.cni.dev/load-balancer";
 
-    /// <summary>One address, or one of each family, with a comma between them. It counts before <c>spec.loadBalancerIP</c>.</summary>
+    /// <summary>One address, or one of each family separated by a comma. It takes precedence over <c>spec.loadBalancerIP</c>.</summary>
     public const string Addresses = "fabric.cni.dev/addresses";
 
-    /// <summary>Services with the same value may have the same address, if no port of theirs is the same.</summary>
+    /// <summary>Services with the same value may share an address if they have no port in common.</summary>
     public const string SharingKey = "fabric.cni.dev/sharing-key";
 
     private const string Balanced = "LoadBalancer";
@@ -26,7 +26,7 @@ internal static class ServiceRequestReader
     private static readonly string[] s_sharingKeys = [SharingKey, "metallb.io/allow-shared-ip", "metallb.universe.tf/allow-shared-ip"];
     private static readonly string[] s_pools = ["metallb.io/address-pool", "metallb.universe.tf/address-pool"];
 
-    /// <returns>Null if the Service neither asks for an address nor shows one. The pools are not known here.</returns>
+    /// <returns>Null if the Service neither requests an address nor has one in its status. The claim's pools are left empty.</returns>
     public static AddressClaim? Read(ServiceObject service)
     {
         var (meta, spec, ingress) = (service.Metadata, service.Spec, service.Status?.LoadBalancer?.Ingress ?? []);
