@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace Fabric.CommandLine;
 
-/// <summary>Chooses the agent's pod in which <c>kubectl fabric</c> runs a command.</summary>
-/// <remarks>The pod of a dead node stays Running, and for most of a minute also Ready. So the first one that answers is taken.</remarks>
+/// <summary>Chooses the agent pod in which <c>kubectl fabric</c> runs a command.</summary>
+/// <remarks>The pod of a dead node stays Running, and also stays Ready for almost a minute. So the first pod that responds is used.</remarks>
 internal sealed class AgentPods(Kubectl kubectl)
 {
     public const string Namespace = "fabric-system";
@@ -14,12 +14,12 @@ internal sealed class AgentPods(Kubectl kubectl)
 
     private const int MaxProbes = 8;
 
-    /// <summary>After this time the next pod is tried too. A slow one may still be the first to answer.</summary>
+    /// <summary>The delay before the next pod is also probed. A slow pod may still respond first.</summary>
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
 
-    /// <param name="node">Null: any.</param>
-    /// <returns>The pod's name; null if kubectl has failed, and has said why.</returns>
-    /// <exception cref="CommandException">No agent runs there, or none answers.</exception>
+    /// <param name="node">Null for any node.</param>
+    /// <returns>The pod's name; null if kubectl failed and printed the reason.</returns>
+    /// <exception cref="CommandException">No agent is running on the node, or no agent responds.</exception>
     public async Task<string?> ChooseAsync(string? node)
     {
         using var get = kubectl.Start(

@@ -5,17 +5,17 @@ public static class ExitCode
 {
     public const int Ok = 0;
 
-    /// <summary>There is an answer, and it says that something is wrong.</summary>
+    /// <summary>The command completed and found a problem.</summary>
     public const int Wrong = 1;
 
     public const int Usage = 2;
 
-    /// <summary>Nobody answered.</summary>
+    /// <summary>The agent or the cluster did not respond.</summary>
     public const int Unreachable = 3;
 
-    /// <summary>Policies that were tested would cut connections.</summary>
+    /// <summary>The tested policies would block connections.</summary>
     public const int WouldCut = 4;
 
-    /// <summary>Ended by Ctrl-C, as shells count it: 128 + SIGINT.</summary>
+    /// <summary>Interrupted by Ctrl-C. Follows the shell convention: 128 + SIGINT.</summary>
     public const int Interrupted = 130;
 }

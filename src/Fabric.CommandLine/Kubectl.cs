@@ -5,10 +5,10 @@ using System.Text;
 
 namespace Fabric.CommandLine;
 
-/// <summary>Runs kubectl with the options by which the user has chosen cluster and identity.</summary>
+/// <summary>Runs kubectl with the user's options for cluster and identity.</summary>
 public sealed class Kubectl(ImmutableArray<string> options)
 {
-    /// <summary>Those of kubectl's global options that take a value and concern the connection. No command of Fabric has one of these names.</summary>
+    /// <summary>kubectl's global connection options that take a value. No Fabric command uses any of these names.</summary>
     private static readonly string[] s_names =
     [
         "--kubeconfig", "--context", "--cluster", "--user", "--server", "--token", "--as", "--as-group", "--as-uid", "--certificate-authority",
@@ -17,8 +17,8 @@ public sealed class Kubectl(ImmutableArray<string> options)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>Takes kubectl's options out of the arguments, wherever they stand.</summary>
-    /// <exception cref="CommandException">One has no value.</exception>
+    /// <summary>Extracts kubectl's options from any position in the arguments.</summary>
+    /// <exception cref="CommandException">An option has no value.</exception>
     public static (Kubectl Kubectl, string[] Others) From(string[] args)
     {
         var (own, others) = (new List<string>(), new List<string>());
@@ -38,7 +38,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
     }
 
     /// <param name="isQuiet">Whether standard error is redirected too.</param>
-    /// <exception cref="CommandException">There is no kubectl.</exception>
+    /// <exception cref="CommandException">kubectl can't be started.</exception>
     public Process Start(IEnumerable<string> arguments, bool redirected, bool hasInput = false, bool isQuiet = false)
     {
         try
@@ -54,7 +54,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
         }
     }
 
-    /// <summary>Runs kubectl to its end.</summary>
+    /// <summary>Runs kubectl and waits for it to exit.</summary>
     /// <returns>Its standard output.</returns>
     /// <exception cref="CommandException">It failed or timed out; the message is kubectl's.</exception>
     public async Task<string> ReadAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken, string? input = null)
@@ -63,7 +63,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
         return exitCode == 0 ? output : throw new CommandException(ExitCode.Unreachable, error);
     }
 
-    /// <summary>Like <see cref="ReadAsync"/>, for a command whose output counts although it fails.</summary>
+    /// <summary>Like <see cref="ReadAsync"/>, for a command whose output is needed even if it fails.</summary>
     public async Task<(int ExitCode, string Output, string Error)> TryAsync(
         IReadOnlyList<string> arguments, CancellationToken cancellationToken, string? input = null)
     {
@@ -72,7 +72,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
         return (exitCode, Encoding.UTF8.GetString(output.GetBuffer().AsSpan(0, (int)output.Length)), error);
     }
 
-    /// <summary>Like <see cref="ReadAsync"/>, for large or binary output. After a failure there is no file.</summary>
+    /// <summary>Like <see cref="ReadAsync"/>, for large or binary output. The file is deleted on failure.</summary>
     public async Task SaveAsync(IReadOnlyList<string> arguments, string file, CancellationToken cancellationToken)
     {
         await using var output = File.Create(file);
@@ -95,7 +95,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
             await Task.WhenAll(WriteAsync(process, Encoding.UTF8.GetBytes(input ?? "")),
                 process.StandardOutput.BaseStream.CopyToAsync(output, deadline.Token), error);
             await process.WaitForExitAsync(deadline.Token);
-            // Ctrl-C reaches kubectl too, which may end before this process has handled the signal.
+            // Ctrl-C also reaches kubectl, which may exit before this process has handled the signal.
             cancellationToken.ThrowIfCancellationRequested();
             return (process.ExitCode, (await error).Trim() is { Length: > 0 } text ? text : $"kubectl {arguments[0]} ended with exit code {process.ExitCode}");
         }
@@ -119,7 +119,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
         }
         catch (IOException)
         {
-            // It has ended already, and has said why.
+            // The process has already exited and printed the reason.
         }
     }
 }

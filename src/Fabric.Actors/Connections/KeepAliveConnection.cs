@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Fabric.Actors;
 
-/// <summary>TCP connections that find within about ten seconds that the peer's machine is gone, even without traffic (tcp(7)).</summary>
+/// <summary>TCP connections that detect a dead peer host within about ten seconds, even when idle (tcp(7)).</summary>
 internal static class KeepAliveConnection
 {
     public static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)

@@ -2,8 +2,8 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Observes a host beside the first one, and passes on what the answers to commands do not tell.</summary>
-/// <remarks>Trouble with another journal is none with the node's own, and other machines' clocks are not this agent's to judge.</remarks>
+/// <summary>Observes an additional entity host, and forwards only the problems that command replies do not report.</summary>
+/// <remarks>A problem with another journal does not affect the node's own, and this agent does not check other machines' clocks.</remarks>
 internal sealed class SecondaryHostObserver(IHostObserver agent) : IHostObserver
 {
     public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => agent.EntityFailed(id, failure, restarts);

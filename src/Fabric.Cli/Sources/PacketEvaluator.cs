@@ -14,7 +14,7 @@ internal sealed class PacketEvaluator : IAsyncDisposable
     private readonly IPacketTracer _tracer;
     private readonly ScratchSwitch? _scratch;
 
-    /// <summary>Where this machine's Open vSwitch is asked; null: the question is about the past.</summary>
+    /// <summary>The local node and its Open vSwitch run directory; null if the query is about the past.</summary>
     private readonly (NodeName Node, string RunDirectory)? _now;
 
     private PacketEvaluator(string name, IPacketTracer tracer, ScratchSwitch? scratch, (NodeName Node, string RunDirectory)? now = null) =>
@@ -25,8 +25,8 @@ internal sealed class PacketEvaluator : IAsyncDisposable
     /// <summary>Whether an Open vSwitch evaluates the flows.</summary>
     public bool IsSwitch => _tracer is not RecordedTracer;
 
-    /// <summary>Asks this machine's Open vSwitch about its own node, and evaluates other nodes' flows in this process.</summary>
-    /// <exception cref="CommandException">Open vSwitch does not run.</exception>
+    /// <summary>Uses the local Open vSwitch for the local node, and evaluates other nodes' flows in this process.</summary>
+    /// <exception cref="CommandException">Open vSwitch is not running.</exception>
     public static PacketEvaluator OfNow(NodeName local, string runDir)
     {
         try
@@ -41,11 +41,11 @@ internal sealed class PacketEvaluator : IAsyncDisposable
         }
     }
 
-    /// <summary>Evaluates recorded flows in this process, which takes no time.</summary>
+    /// <summary>Evaluates recorded flows in this process, without a startup delay.</summary>
     public static PacketEvaluator OfRecordedFlows() => new("Fabric's own evaluation of the flows of that time", new RecordedTracer(), null);
 
     /// <summary>Starts a private Open vSwitch. On a machine without one, Fabric evaluates the same flows itself.</summary>
-    /// <param name="tell">Gets the reason in that case.</param>
+    /// <param name="tell">Receives the reason for that fallback.</param>
     public static async Task<PacketEvaluator> OfThePastAsync(Action<string> tell, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-").FullName;

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Commands;
 
-/// <summary>The tasks under which <c>fabric --help</c> lists the commands, in its order.</summary>
+/// <summary>The groups under which <c>fabric --help</c> lists the commands, in display order.</summary>
 public enum CommandGroup
 {
     State,

@@ -33,7 +33,7 @@ public sealed class CommonOptions
         Recursive = true,
     };
 
-    /// <summary>Commands that have a --node of their own keep its meaning.</summary>
+    /// <summary>A command that defines its own --node overrides this option.</summary>
     public Option<string?> Node { get; } = new("--node")
     {
         Description = "Ask about this node, through the agent of the admin socket",
@@ -51,12 +51,12 @@ public sealed class CommonOptions
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(Output) == "json";
 
-    /// <summary>The names in a command's list of nodes, or else that of --node.</summary>
+    /// <summary>The node names in a command's list option, or else the value of --node.</summary>
     public string[] NodesIn(ParseResult parsed, Option<string?> list) =>
         (parsed.GetValue(list) ?? parsed.GetValue(Node) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <param name="asksAll">Whether the command heeds --all-nodes.</param>
-    /// <exception cref="CommandException">--node names no node, or --all-nodes is given in vain.</exception>
+    /// <param name="asksAll">Whether the command supports --all-nodes.</param>
+    /// <exception cref="CommandException">--node is not a valid node name, or --all-nodes is not allowed here.</exception>
     public AgentClient Connect(ParseResult parsed, bool asksAll = false)
     {
         if (!asksAll && parsed.GetValue(AllNodes))
@@ -69,7 +69,7 @@ public sealed class CommonOptions
         return new AgentClient(parsed.GetValue(AdminSocket)!, ParseNode(node));
     }
 
-    /// <exception cref="CommandException">--node names no node.</exception>
+    /// <exception cref="CommandException">--node is not a valid node name.</exception>
     public static NodeName ParseNode(string text) => NodeName.Fault(text) is { } fault
         ? throw new CommandException(ExitCode.Usage, $"--node {text}: {fault}")
         : new NodeName(text);

@@ -26,21 +26,21 @@ public sealed class HistoryOptions
         HelpName = "WHEN",
     };
 
-    /// <summary>Whether a journal answers the question, and not the agent.</summary>
+    /// <summary>Whether the query is answered from a journal instead of by the agent.</summary>
     public bool AreIn(ParseResult parsed) => parsed.GetValue(At) is not null || parsed.GetValue(Journals) is { Length: > 0 };
 
-    /// <summary>The journals from the command line, else from the variable, else the one of this machine's agent as it is installed.</summary>
+    /// <summary>The journals from the command line, else from the environment variable, else the local agent's default journal.</summary>
     public string[] PathsIn(ParseResult parsed) => NamedIn(parsed) ?? [DefaultJournal];
 
     /// <summary>
-    /// The journals that were named; else those of the nodes that have the subjects; else the one that the agent of the admin socket writes, if it
-    /// answers and the file is here.
+    /// Finds the journals to read, in this order: those that the user named, those of the nodes that have the subjects, or the journal of the admin
+    /// socket's agent, if that agent responds and the file exists locally.
     /// </summary>
-    /// <param name="about">What the question is about.</param>
+    /// <param name="about">The subjects of the query.</param>
     public Task<string[]> FindAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
         FindAsync(parsed, null, cancellationToken, about);
 
-    /// <param name="since">Of other nodes, only what has been since then is fetched; null: everything.</param>
+    /// <param name="since">Only history since this time is fetched from other nodes; null fetches everything.</param>
     /// <inheritdoc cref="FindAsync(ParseResult, CancellationToken, Subject[])"/>
     public async Task<string[]> FindAsync(ParseResult parsed, DateTimeOffset? since, CancellationToken cancellationToken, params Subject[] about)
     {
@@ -75,18 +75,18 @@ public sealed class HistoryOptions
         return others.Length == 0 ? here : [.. here, .. await FetchedJournals.FetchAsync(agent, others, since, cancellationToken)];
     }
 
-    /// <summary>Opens the only journal, for questions about one node.</summary>
-    /// <exception cref="CommandException">Several were named.</exception>
+    /// <summary>Opens a single journal, for queries about one node.</summary>
+    /// <exception cref="CommandException">Several journals were named.</exception>
     public async Task<NodeHistory> OpenOneAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
         await NodeHistory.OpenAsync(await FindOneAsync(parsed, cancellationToken, about), cancellationToken);
 
-    /// <exception cref="CommandException">Several were named.</exception>
+    /// <exception cref="CommandException">Several journals were named.</exception>
     public async Task<string> FindOneAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
         await FindAsync(parsed, cancellationToken, about) is [var path]
             ? path
             : throw new CommandException(ExitCode.Usage, "this command reads one node's journal: name one --journal or --node");
 
-    /// <summary>For commands that also need what the journal's node itself has: its switch, or the right to write.</summary>
+    /// <summary>For commands that must run on the journal's node, because they need its switch or write access.</summary>
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
     public static void DemandThisNode(ParseResult parsed)
     {
@@ -94,7 +94,7 @@ public sealed class HistoryOptions
             throw new CommandException(ExitCode.Usage, "this command works on its own node only: run it there, without --node and --all-nodes");
     }
 
-    /// <summary>The journals from the command line, else from the variable; null if there are none.</summary>
+    /// <summary>The journals from the command line, else from the environment variable; null if there are none.</summary>
     public string[]? NamedIn(ParseResult parsed) =>
         parsed.GetValue(Journals) is { Length: > 0 } given ? given
         : Environment.GetEnvironmentVariable(JournalVariable) is { Length: > 0 } variable ? variable.Split(':')
@@ -110,12 +110,12 @@ public sealed class HistoryOptions
         }
         catch (CommandException)
         {
-            // Journals are read without an agent too.
+            // Journals can also be read without an agent.
             return null;
         }
     }
 
-    /// <exception cref="CommandException">The text is no time.</exception>
+    /// <exception cref="CommandException">The text is not a valid time.</exception>
     public static EventBound? Bound(string? text, string option, DateTimeOffset now) =>
         text is null ? null
         : EventBound.TryParse(text, now, out var bound, TimeZoneInfo.Local) ? bound

@@ -8,8 +8,8 @@ public interface IKubectlCommand : IContribution
     /// <summary>Whether the command runs on the user's machine, and reaches the cluster through kubectl.</summary>
     bool RunsLocally(string name) => false;
 
-    /// <summary>Reads the files that the arguments name, which are on the user's machine.</summary>
-    /// <returns>The arguments and the standard input for the container; null if the command is another feature's, or has no files.</returns>
+    /// <summary>Reads the files named in the arguments from the user's machine.</summary>
+    /// <returns>The arguments and standard input for the container; null if the command belongs to another feature or has no files.</returns>
     Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace) =>
         Task.FromResult<(string[], byte[])?>(null);
 }

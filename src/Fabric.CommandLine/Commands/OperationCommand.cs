@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Commands;
 
-/// <summary>Makes commands that ask the agent for a change.</summary>
+/// <summary>Creates commands that request a change from the agent.</summary>
 public static class OperationCommand
 {
     /// <summary>A command that posts its parameters to the agent, and prints what was done.</summary>

@@ -8,10 +8,10 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Commands;
 
-/// <summary>A question about the node's state. The agent answers it for the present, a journal for any moment that it knows.</summary>
-/// <param name="path">The path of the agent's answer on its admin socket.</param>
+/// <summary>A query about the node's state. The agent answers for the present, and a journal for any time that it covers.</summary>
+/// <param name="path">The request path on the agent's admin socket.</param>
 /// <param name="past">Answers from a journal.</param>
-/// <param name="write">Shows either answer to people.</param>
+/// <param name="write">Writes either answer as human-readable text.</param>
 public sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
     Func<PastAnswers, ParseResult, CancellationToken, Task<T>> past, Action<T, ParseResult, TextWriter> write)
     where T : IMomentAnswer
@@ -24,7 +24,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     /// <summary>The query string for the agent.</summary>
     public Func<ParseResult, string> Query { get; init; } = _ => "";
 
-    /// <summary>The part of the answer that is asked for; null: all of it.</summary>
+    /// <summary>Selects the requested part of the answer; null selects all of it.</summary>
     public Func<ParseResult, T, T>? Select { get; init; }
 
     public Command Make(string name, string promise, params Option[] options)

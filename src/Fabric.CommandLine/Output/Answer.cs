@@ -5,7 +5,7 @@ using Fabric.CommandLine.Commands;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>Writes an answer that the command found itself: as one JSON document, or as text for people.</summary>
+/// <summary>Writes a result that the command computed itself, as one JSON document or as human-readable text.</summary>
 public static class Answer
 {
     public static async Task WriteAsync<T>(

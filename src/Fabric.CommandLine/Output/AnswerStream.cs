@@ -3,10 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>Standard output; the first write ends the waiting line.</summary>
+/// <summary>Standard output; the first write clears the progress line.</summary>
 public sealed class AnswerStream : WriteOnlyStream
 {
-    /// <summary>The <see cref="Exception.HResult"/> of a write to a pipe that nobody reads any more: EPIPE.</summary>
+    /// <summary>The <see cref="Exception.HResult"/> of a write to a pipe whose reader has closed it: EPIPE.</summary>
     public const int BrokenPipe = 32;
 
     private readonly Stream _stdout = Open();
@@ -27,9 +27,9 @@ public sealed class AnswerStream : WriteOnlyStream
 
     private static Stream Open()
     {
-        // The console's stream ignores that a pipe has no reader, so that a command that follows events would never end.
+        // The console stream ignores a broken pipe, so a command that follows events would never exit.
         var stdout = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
-        // In a file it would go by a position of its own, and write over what other processes add.
+        // On a file, a FileStream would track its own offset and overwrite data that other processes append.
         return stdout.CanSeek ? Console.OpenStandardOutput() : stdout;
     }
 

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>The moment that an answer describes, and the range of the journal.</summary>
+/// <summary>The point in time that an answer describes, and the journal's time range.</summary>
 internal static class AsOfLines
 {
     public static IEnumerable<string> Of(AsOfAnswer asOf, DateTimeOffset now)

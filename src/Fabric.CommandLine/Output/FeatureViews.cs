@@ -6,24 +6,24 @@ namespace Fabric.CommandLine.Output;
 /// <summary>A column that a feature adds to a table of the core.</summary>
 public sealed record TableColumn<TRow>(string Header, Func<TRow, string?> Cell);
 
-/// <summary>A feature's part in what <c>fabric mesh</c> prints.</summary>
+/// <summary>A feature's contribution to the output of <c>fabric mesh</c>.</summary>
 public interface IMeshView : IContribution
 {
-    /// <returns>Null if the feature has nothing to say about this node.</returns>
+    /// <returns>Null if the feature has no data for this node.</returns>
     TableColumn<PeerEntry>? ColumnOf(MeshAnswer mesh) => null;
 
-    /// <summary>Writes what follows the table.</summary>
+    /// <summary>Writes details below the table.</summary>
     void WriteDetails(MeshAnswer mesh, TextWriter output);
 }
 
-/// <summary>A feature's part in what <c>fabric ports --verbose</c> prints.</summary>
+/// <summary>A feature's contribution to the output of <c>fabric ports --verbose</c>.</summary>
 public interface IPortsView : IContribution
 {
     /// <returns>Null if no port uses the feature.</returns>
     TableColumn<PortEntry>? ColumnOf(PortsAnswer ports);
 }
 
-/// <summary>A feature's part in what <c>fabric trace</c> prints.</summary>
+/// <summary>A feature's contribution to the output of <c>fabric trace</c>.</summary>
 public interface ITraceView : IContribution
 {
     /// <summary>Writes indented lines below the verdict.</summary>

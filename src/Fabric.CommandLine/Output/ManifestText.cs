@@ -5,7 +5,7 @@ using YamlDotNet.Serialization;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>Kubernetes objects as kubectl apply takes them: YAML documents, or a JSON List.</summary>
+/// <summary>Formats Kubernetes objects for kubectl apply: YAML documents, or a JSON List.</summary>
 public static class ManifestText
 {
     public static string Of(IEnumerable<JsonObject> objects, bool isJson)
@@ -16,7 +16,7 @@ public static class ManifestText
         return string.Join("---\n", objects.Select(o => yaml.Serialize(Plain(o))));
     }
 
-    /// <summary>The same as dictionaries, lists and values, which the YAML serializer knows.</summary>
+    /// <summary>Converts JSON to dictionaries, lists and scalars, which the YAML serializer supports.</summary>
     private static object? Plain(JsonNode? node) => node switch
     {
         JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),

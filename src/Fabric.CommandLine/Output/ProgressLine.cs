@@ -3,17 +3,15 @@ using System.Globalization;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>
-/// Tells a user at a terminal that a question takes longer than a second, and how much was read for it. It disappears before the answer.
-/// </summary>
-/// <remarks>Only on standard error, and only if that is a terminal. A process has one terminal and one question. Any thread.</remarks>
+/// <summary>Shows the elapsed time and the bytes read when a query takes longer than a second. The line is cleared before the result is printed.</summary>
+/// <remarks>Writes only to standard error, and only if that is a terminal. A process has one terminal and one query. Thread-safe.</remarks>
 public static class ProgressLine
 {
     private const string Clear = "\r\u001b[K";
 
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_pace = TimeSpan.FromMilliseconds(500);
-    // Smaller amounts say nothing about the reading of a journal.
+    // Smaller amounts do not indicate progress in reading a journal.
     private const long Much = 1 << 20;
 
     private static readonly Lock s_lock = new();
@@ -39,7 +37,7 @@ public static class ProgressLine
         }
     }
 
-    /// <summary>Replaces the waiting line by a line that stays.</summary>
+    /// <summary>Replaces the progress line with a permanent line.</summary>
     public static void Interrupt(string line)
     {
         lock (s_lock)

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>Plain aligned columns, two blanks between them.</summary>
+/// <summary>Plain aligned columns, separated by two spaces.</summary>
 public sealed class Table(params string[] headers)
 {
     private readonly List<string[]> _rows = [];
@@ -11,7 +11,7 @@ public sealed class Table(params string[] headers)
     public void Add(params string?[] cells) =>
         _rows.Add([.. headers.Select((_, i) => string.IsNullOrEmpty(cells.ElementAtOrDefault(i)) ? "-" : cells[i]!)]);
 
-    /// <param name="columns">Where lines are cut. Usually they are the same on a terminal and in a pipe.</param>
+    /// <param name="columns">The width at which lines are truncated. By default, the output is the same on a terminal and in a pipe.</param>
     public void Write(TextWriter output, int columns = int.MaxValue)
     {
         var widths = headers.Select((h, i) => _rows.Select(r => r[i].Length).Append(h.Length).Max()).ToArray();

@@ -1,11 +1,11 @@
 namespace Fabric.CommandLine.Output;
 
-/// <summary>How wide lines may be.</summary>
+/// <summary>The maximum line width.</summary>
 public static class Terminal
 {
     private const int FewestColumns = 60;
 
-    /// <summary>The terminal's width. Lines for a pipe are not cut, because its reader may search them, and neither are those of <c>--verbose</c>.</summary>
+    /// <summary>The terminal's width. Lines are not truncated with <c>--verbose</c>, or for a pipe, whose reader may search them.</summary>
     public static int Columns(bool verbose) =>
         verbose || Console.IsOutputRedirected || Console.WindowWidth < FewestColumns ? int.MaxValue : Console.WindowWidth;
 

@@ -11,7 +11,7 @@ public interface INodeColumn : IContribution
     IEnumerable<(string Text, bool IsHealthy)> LinesOf(NodeState state);
 }
 
-/// <summary>A feature's column in the web UI's table of virtual IPs. It lists the nodes that do something with an address.</summary>
+/// <summary>A feature's column in the web UI's table of virtual IPs. It lists the nodes that have a role for an address.</summary>
 public interface IAddressColumn : IContribution
 {
     string Header { get; }

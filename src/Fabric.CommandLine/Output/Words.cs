@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>How values are shown to people.</summary>
+/// <summary>Formats values as human-readable text.</summary>
 public static class Words
 {
     private const int IdCharacters = 12;
@@ -38,7 +38,7 @@ public static class Words
 
     public static string List<T>(IEnumerable<T> values) => string.Join(',', values);
 
-    /// <summary>Shortens what looks like a container id (32 hexadecimal digits or more) to what crictl shows.</summary>
+    /// <summary>Shortens anything that looks like a container id (32 or more hexadecimal digits) to the length that crictl shows.</summary>
     public static string ShortIds(string text)
     {
         StringBuilder? result = null;

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Asks the agent on its admin socket.</summary>
+/// <summary>A client for the agent's admin socket.</summary>
 public sealed class AgentClient : IDisposable
 {
     // Longer than the agent's own deadline for its event loop, so that the agent's explanation arrives.
@@ -17,7 +17,7 @@ public sealed class AgentClient : IDisposable
     private readonly NodeName? _node;
     private readonly HttpClient _http;
 
-    /// <param name="node">Another node, which is asked through this agent; null asks this one.</param>
+    /// <param name="node">Another node to query through this agent; null queries the agent itself.</param>
     public AgentClient(string socketPath, NodeName? node = null)
     {
         (_socketPath, _node) = (socketPath, node);
@@ -35,23 +35,23 @@ public sealed class AgentClient : IDisposable
         };
     }
 
-    /// <summary>The path by which the agent passes a question on to another node.</summary>
+    /// <summary>The path at which the agent proxies a request to another node.</summary>
     public static string On(NodeName node, string path) => AdminPaths.Nodes + Uri.EscapeDataString(node.Value) + path["/v1".Length..];
 
-    /// <summary>One answer, as raw bytes and decoded.</summary>
-    /// <exception cref="CommandException">Nobody answered, or the answer is an error.</exception>
+    /// <summary>Gets one response, both as raw bytes and decoded.</summary>
+    /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
     public Task<(byte[] Body, T Answer)> GetAsync<T>(string path, JsonTypeInfo<T> json, CancellationToken cancellationToken) =>
         AskAsync(HttpMethod.Get, path, json, cancellationToken);
 
-    /// <summary>Asks for a change, and says what was done.</summary>
-    /// <exception cref="CommandException">Nobody answered, or the answer is an error.</exception>
-    /// <param name="within">How long the answer may take; null for the usual deadline.</param>
+    /// <summary>Requests a change, and returns the result.</summary>
+    /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
+    /// <param name="within">The timeout; null for the default.</param>
     public Task<(byte[] Body, T Answer)> PostAsync<T>(
         string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? within = null, HttpContent? body = null) =>
         AskAsync(HttpMethod.Post, path, json, cancellationToken, within, body);
 
-    /// <summary>A line of an answer as a value.</summary>
-    /// <exception cref="CommandException">The line has another shape than this version knows.</exception>
+    /// <summary>Deserializes one line of a response.</summary>
+    /// <exception cref="CommandException">This version does not understand the line's format.</exception>
     public static T Read<T>(string line, JsonTypeInfo<T> json)
     {
         try
@@ -90,8 +90,8 @@ public sealed class AgentClient : IDisposable
         }
     }
 
-    /// <summary>Writes an answer to a new file.</summary>
-    /// <exception cref="CommandException">Nobody answered, the answer is an error, or it ended in the middle.</exception>
+    /// <summary>Writes a response to a new file.</summary>
+    /// <exception cref="CommandException">The agent did not respond, returned an error, or sent a truncated response.</exception>
     public async Task DownloadAsync(string path, string file, CancellationToken cancellationToken)
     {
         using var response = await SendAsync(HttpMethod.Get, path, cancellationToken);
@@ -106,8 +106,8 @@ public sealed class AgentClient : IDisposable
         }
     }
 
-    /// <summary>The lines of an answer without a fixed length.</summary>
-    /// <exception cref="CommandException">Nobody answered, the answer is an error, or it ended in the middle.</exception>
+    /// <summary>The lines of a streamed response.</summary>
+    /// <exception cref="CommandException">The agent did not respond, returned an error, or sent a truncated response.</exception>
     public async IAsyncEnumerable<string> GetLinesAsync(
         string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -200,7 +200,7 @@ public sealed class AgentClient : IDisposable
         }
         catch (JsonException)
         {
-            // The body is no error of the agent's, so only the status is known.
+            // The body is not in the agent's error format, so only the status is known.
         }
         return new CommandException(code, $"the agent answered with HTTP status {(int)status}");
     }

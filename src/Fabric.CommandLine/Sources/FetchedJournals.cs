@@ -6,15 +6,15 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Copies of other nodes' journals, which their agents have sent. They are gone when the command ends.</summary>
+/// <summary>Copies of other nodes' journals, downloaded from their agents. They are deleted when the command exits.</summary>
 public static class FetchedJournals
 {
     private static DirectoryInfo? s_folder;
 
-    /// <summary>Whether other nodes' journals answer this question.</summary>
+    /// <summary>Whether this query uses other nodes' journals.</summary>
     public static bool Exist => s_folder is not null;
 
-    /// <summary>The nodes that --node or --all-nodes names; null if the question is about this machine's journal.</summary>
+    /// <summary>The nodes selected by --node or --all-nodes; null if the query is about the local journal.</summary>
     public static async Task<NodeName[]?> NodesAsync(ParseResult parsed, AgentClient agent, CancellationToken cancellationToken)
     {
         if (parsed.GetValue<bool>("--all-nodes"))
@@ -24,9 +24,9 @@ public static class FetchedJournals
 
     public static bool AreIn(ParseResult parsed) => parsed.GetValue<bool>("--all-nodes") || NodeIn(parsed) is not null;
 
-    /// <param name="since">What was before is not needed; null: everything is.</param>
-    /// <returns>The files, one for each node that has answered. The others are named on standard error.</returns>
-    /// <exception cref="CommandException">No node has answered.</exception>
+    /// <param name="since">Earlier history is not needed; null fetches everything.</param>
+    /// <returns>One file for each node that responded. The other nodes are reported on standard error.</returns>
+    /// <exception cref="CommandException">No node responded.</exception>
     public static async Task<string[]> FetchAsync(AgentClient agent, NodeName[] nodes, DateTimeOffset? since, CancellationToken cancellationToken)
     {
         s_folder ??= Directory.CreateTempSubdirectory("fabric-journals-");
@@ -50,9 +50,9 @@ public static class FetchedJournals
         }
     }
 
-    /// <summary>Fetches one node's journal into a folder of its name in <paramref name="folder"/>.</summary>
-    /// <param name="path">Where the agent has it.</param>
-    /// <returns>The journal's path there.</returns>
+    /// <summary>Fetches one node's journal into a subfolder of <paramref name="folder"/> named after the node.</summary>
+    /// <param name="path">The request path on the agent's admin socket.</param>
+    /// <returns>The path of the downloaded journal.</returns>
     /// <inheritdoc cref="FetchAsync(AgentClient, NodeName[], DateTimeOffset?, CancellationToken)"/>
     public static async Task<string> FetchAsync(
         AgentClient agent, NodeName node, string path, DateTimeOffset? since, string folder, CancellationToken cancellationToken)
@@ -67,7 +67,7 @@ public static class FetchedJournals
             }
             catch (CommandException e) when (e.ExitCode == ExitCode.Usage && part.Length > 0)
             {
-                // An agent of an earlier release sends all or nothing.
+                // An agent of an earlier release can only send the whole journal.
                 await agent.DownloadAsync(path, bundle, cancellationToken);
             }
             return await JournalBundle.UnpackAsync(bundle, Path.Combine(folder, node.Value), cancellationToken);
@@ -85,7 +85,7 @@ public static class FetchedJournals
         folder?.Delete(recursive: true);
     }
 
-    // diff and events have a --node of their own, which says what to show.
+    // diff and events have their own --node, which selects the output.
     private static string? NodeIn(ParseResult parsed) =>
         parsed.GetResult("--node") is System.CommandLine.Parsing.OptionResult { Option.Recursive: true } ? parsed.GetValue<string>("--node") : null;
 }

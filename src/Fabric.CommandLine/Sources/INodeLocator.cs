@@ -2,10 +2,10 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Finds the node for a question about an address that belongs to no node's pod CIDR.</summary>
+/// <summary>Finds the node for a query about an address outside all nodes' pod CIDRs.</summary>
 public interface INodeLocator : IContribution
 {
-    /// <returns>The node at which packets from outside the cluster arrive; null if the address is not the feature's.</returns>
+    /// <returns>The node at which packets from outside the cluster arrive; null if the feature does not manage the address.</returns>
     /// <exception cref="CommandException">The agent does not answer.</exception>
     Task<NodeName?> FindAsync(AgentClient agent, IpAddress address, CancellationToken cancellationToken);
 }

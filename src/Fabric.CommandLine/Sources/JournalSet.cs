@@ -33,14 +33,14 @@ public sealed class JournalSet : IAsyncDisposable
         }
     }
 
-    /// <exception cref="CommandException">An ordering was given for several journals, in each of which it means another moment.</exception>
+    /// <exception cref="CommandException">An event number was given for several journals. It means a different time in each.</exception>
     public void DemandOneMoment(EventBound? at)
     {
         if (at?.Ordering is not null && _histories.Count > 1)
             throw new CommandException(ExitCode.Usage, $"{at} is the number of an event in one journal: with several journals, give a time");
     }
 
-    /// <exception cref="CommandException">An ordering was given for several journals, or two journals are of one node.</exception>
+    /// <exception cref="CommandException">An event number was given for several journals, or two journals belong to the same node.</exception>
     public async Task GoToAsync(EventBound? at, CancellationToken cancellationToken)
     {
         DemandOneMoment(at);

@@ -3,7 +3,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Reads objects through kubectl, so that every kind of login works that kubectl knows.</summary>
+/// <summary>Reads objects through kubectl, so that all of kubectl's authentication methods work.</summary>
 internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
 {
     public async Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)

@@ -7,15 +7,15 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Asks this node's agent, another node's, or all of them, and shows each answer.</summary>
+/// <summary>Queries the local agent, another node's agent or all agents, and prints each answer.</summary>
 public static class NodeQuery
 {
     /// <summary>Each request takes one of the admin socket's 64 connections, and the agent closes further ones.</summary>
     public const int MaxParallelRequests = 16;
 
-    /// <param name="write">Shows an answer to people.</param>
+    /// <param name="write">Writes an answer as human-readable text.</param>
     /// <param name="remark">The prefix of lines that are not part of an answer.</param>
-    /// <param name="select">The part of an answer that is asked for; null: all of it.</param>
+    /// <param name="select">Selects the requested part of an answer; null selects all of it.</param>
     /// <returns>The highest exit code of all answers; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
     public static async Task<int> AskAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
         Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string remark = "",
@@ -56,7 +56,7 @@ public static class NodeQuery
         }
     }
 
-    /// <summary>The cluster's nodes whose agents are to answer: those that have not left, or stopped in good order.</summary>
+    /// <summary>The nodes whose agents are expected to respond: all that have neither left the cluster nor shut down cleanly.</summary>
     public static async Task<NodeName[]> NodesAsync(AgentClient agent, CancellationToken cancellationToken)
     {
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
@@ -67,7 +67,7 @@ public static class NodeQuery
     public static NodeName[] NodesOf(MembersAnswer members) =>
         [.. members.Members.Where(m => !m.IsFormer && m.State is not ("down" or "removed")).Select(m => m.Node).Append(members.Node).Distinct().Order()];
 
-    /// <summary>Names a node that did not answer, among the answers of the others.</summary>
+    /// <summary>Reports a node that did not respond, among the other nodes' answers.</summary>
     public static async Task ShowSilenceAsync(
         CommonOptions common, ParseResult parsed, NodeName node, string fault, CancellationToken cancellationToken)
     {
@@ -81,7 +81,7 @@ public static class NodeQuery
         await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {fault}");
     }
 
-    /// <summary>Asks several nodes at once. A node that does not answer has a fault in the place of its answer.</summary>
+    /// <summary>Queries several nodes concurrently. A node that does not respond has an error instead of an answer.</summary>
     public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] AskEach<T>(
         AgentClient agent, IEnumerable<NodeName> nodes, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
     {

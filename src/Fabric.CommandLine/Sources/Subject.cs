@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>What a question is about, and which node can answer it.</summary>
-/// <param name="Name">A pod, a container, an interface, an address or a request, as the user calls it.</param>
-/// <param name="Events">Finds its events on a node that no longer has it; null if events are not found by such a name.</param>
+/// <summary>The subject of a query. It determines which node can answer.</summary>
+/// <param name="Name">A pod, container, interface, address or request, as named by the user.</param>
+/// <param name="Events">Finds the subject's events on a node that no longer has it; null if events can't be found by this kind of name.</param>
 public sealed record Subject(string Name, EventQuery? Events)
 {
     /// <summary>A pod as NAMESPACE/NAME, a container's id, an interface's name on the host, or an address.</summary>
@@ -15,17 +15,17 @@ public sealed record Subject(string Name, EventQuery? Events)
         : name.Contains('/', StringComparison.Ordinal) ? Query("pod", name)
         : Query("container", name));
 
-    /// <summary>Whether somebody outside asks it, so that of an address of the cluster the node is meant that answers for it.</summary>
+    /// <summary>Whether the client is outside the cluster. A virtual IP then resolves to the announcing node.</summary>
     private bool IsAskedFromOutside { get; init; }
 
-    /// <summary>Both ends of a packet's way.</summary>
+    /// <summary>Both ends of a packet's path.</summary>
     public static Subject[] Of(PacketQuestion question) =>
         [Of($"{question.Source}"), Of($"{question.Target}") with { IsAskedFromOutside = question.Source.Pod is null }];
 
     public static Subject Of(CorrelationId request) => new(request.Value, new EventQuery { Correlation = request, Limit = 1 });
 
-    /// <summary>Finds the node that has it now, or had it last. Says so on standard error if that is another node.</summary>
-    /// <returns>Null if this node is to answer: it has the subject, no node has, or its agent can't ask the others.</returns>
+    /// <summary>Finds the node that has the subject now, or had it last. If that is another node, reports it on standard error.</summary>
+    /// <returns>Null if the local node should answer: it has the subject, no node has it, or its agent can't query the others.</returns>
     public async Task<NodeName?> FindNodeAsync(AgentClient agent, CancellationToken cancellationToken)
     {
         MembersAnswer members;
@@ -87,7 +87,7 @@ public sealed record Subject(string Name, EventQuery? Events)
         }
     }
 
-    /// <summary>The node with the newest event about it.</summary>
+    /// <summary>The node with the newest event about the subject.</summary>
     private async Task<NodeName?> FindPastAsync(
         AgentClient agent, NodeName self, IEnumerable<NodeName> others, CancellationToken cancellationToken)
     {

@@ -31,7 +31,7 @@ public sealed class SupportBundle : IDisposable
 
     public string FolderOf(string node) => Directory.CreateDirectory(Path.Combine(Root, "nodes", node)).FullName;
 
-    /// <summary>Notes something that could not be collected. Any thread may call it.</summary>
+    /// <summary>Records an item that could not be collected. Thread-safe.</summary>
     public void Miss(string what, string reason) => _missing.Enqueue($"{what}: {reason.ReplaceLineEndings(" ")}");
 
     public void WriteMissing()
@@ -46,7 +46,7 @@ public sealed class SupportBundle : IDisposable
         await TarFile.CreateFromDirectoryAsync(Root, gzip, includeBaseDirectory: true, cancellationToken);
     }
 
-    /// <summary>Only its owner can read the file. After a failure there is none.</summary>
+    /// <summary>Only the owner can read the file. It is deleted on failure.</summary>
     public async Task SaveAsync(string file, CancellationToken cancellationToken)
     {
         var options =
@@ -93,7 +93,7 @@ public sealed class SupportBundle : IDisposable
     }
 
     /// <summary>Extracts nodes' files. Names from the archive never become more than a file's name, and links are ignored.</summary>
-    /// <param name="folderFor">Takes the node and the file's name, and gives the folder for it; null leaves it out.</param>
+    /// <param name="folderFor">Maps a node and a file name to the target folder; a null result skips the file.</param>
     /// <exception cref="HistoryException">The archive is damaged.</exception>
     public static async Task ExtractAsync(string archive, Func<string, string, string?> folderFor, CancellationToken cancellationToken)
     {
@@ -116,7 +116,7 @@ public sealed class SupportBundle : IDisposable
         }
     }
 
-    /// <summary>Unpacks each node's journal, with the features' files beside it.</summary>
+    /// <summary>Unpacks each node's journal, and the features' files next to it.</summary>
     /// <returns>The journals' paths.</returns>
     /// <exception cref="HistoryException">The archive is damaged, or has no journal.</exception>
     public static async Task<string[]> UnpackJournalsAsync(string archive, string folder, CancellationToken cancellationToken)
@@ -130,6 +130,6 @@ public sealed class SupportBundle : IDisposable
         return journals.Length > 0 ? journals : throw new HistoryException($"{archive} has no node's journal: write it with fabric support-bundle");
     }
 
-    /// <summary>Whether a node's file is its journal or a feature's file beside that, and so no text.</summary>
+    /// <summary>Whether a node's file is its journal or a feature's database, rather than text.</summary>
     public static bool IsDatabase(string name) => name == JournalFile || InstalledFeatures.Of<IBundleFile>().Any(file => file.Name == name);
 }

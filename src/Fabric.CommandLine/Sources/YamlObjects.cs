@@ -10,8 +10,8 @@ namespace Fabric.CommandLine.Sources;
 /// <summary>Reads the objects of a manifest as kubectl does: YAML or JSON, several documents, and lists of objects.</summary>
 public static class YamlObjects
 {
-    /// <returns>Each object, and the number of its document, from 1 on.</returns>
-    /// <exception cref="FormatException">It is no YAML, or a document is no object; the message says where.</exception>
+    /// <returns>Each object, with the 1-based number of its document.</returns>
+    /// <exception cref="FormatException">The text is not valid YAML, or a document is not an object; the message gives the position.</exception>
     public static IEnumerable<(int Document, JsonElement Object)> Read(string text)
     {
         foreach (var (index, document) in YamlInput.Load(text).Index())
@@ -30,7 +30,7 @@ public static class YamlObjects
     }
 
     /// <param name="file">A path, or <c>-</c> for standard input.</param>
-    /// <exception cref="FormatException">It is too long.</exception>
+    /// <exception cref="FormatException">The input is too long.</exception>
     public static Task<string> ReadTextAsync(string file, CancellationToken cancellationToken) =>
         Task.Run(() => file == "-" ? YamlInput.Read(Console.In) : YamlInput.ReadFile(file), cancellationToken).WaitAsync(cancellationToken);
 
@@ -40,7 +40,7 @@ public static class YamlObjects
             ? items.EnumerateArray()
             : [o];
 
-    // An alias is written out at each place, so a few lines could become more than the memory holds.
+    // Each use of an alias is expanded, so a few lines could exhaust memory.
     private static void Write(Utf8JsonWriter writer, YamlNode node)
     {
         if (writer.BytesCommitted + writer.BytesPending > YamlInput.MaxLength)
@@ -68,7 +68,7 @@ public static class YamlObjects
         }
     }
 
-    /// <summary>Writes what kubectl would send: a word without quotation marks may be a number, a truth value or nothing (YAML 1.1).</summary>
+    /// <summary>Writes the value as kubectl would send it: an unquoted scalar may be a number, a boolean or null (YAML 1.1).</summary>
     private static void Write(Utf8JsonWriter writer, YamlScalarNode scalar)
     {
         var text = scalar.Value ?? "";

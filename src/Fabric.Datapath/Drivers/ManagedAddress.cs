@@ -3,10 +3,10 @@ using Fabric.Linux.Route;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>What a floating address looks like in the kernel. Whoever reads the machine's own addresses leaves such ones out.</summary>
+/// <summary>How a virtual IP is represented in the kernel. Code that reads the host's own addresses skips these.</summary>
 public static class ManagedAddress
 {
-    /// <summary>The bit of the packet mark that a connection's first packet to such an address has while destination NAT is applied.</summary>
+    /// <summary>The packet mark bit that is set on a connection's first packet to a virtual IP while destination NAT is applied.</summary>
     public const uint PacketMark = 0x0040_0000;
 
     /// <summary>
@@ -14,20 +14,20 @@ public static class ManagedAddress
     /// </summary>
     private const uint Mark = 0xFAB1;
 
-    /// <summary>Whether the cluster has placed the address here.</summary>
+    /// <summary>Whether the address is a virtual IP that the cluster has assigned to this node.</summary>
     public static bool Is(InterfaceAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
         return address is { Metric: Mark, ValidFor: not null };
     }
 
-    /// <summary>As the machine holds it: alone in its subnet, and never the source of the machine's own packets.</summary>
+    /// <summary>The address as configured on the host: with a full-length prefix, and never the source of the host's own packets.</summary>
     public static InterfaceAddress On(Link link, IPAddress address, TimeSpan validFor) => new()
     {
         LinkIndex = link.Index,
         Address = address,
         PrefixLength = address.GetAddressBytes().Length * 8,
-        // Duplicate address detection would delay it by a second. The cluster knows that nobody else has it.
+        // Duplicate address detection would add a second of delay. The cluster knows that no other node has the address.
         Flags = AddressFlags.NoPrefixRoute | AddressFlags.NoDad,
         IsDeprecated = true,
         ValidFor = validFor,

@@ -7,25 +7,25 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.History;
 
-/// <summary>How many connections a node tracks, against each limit that holds. When one is reached, no new connection begins there.</summary>
-/// <param name="Limits">Empty if nobody could be asked.</param>
+/// <summary>A node's number of tracked connections, compared with each applicable limit. At a limit, new connections on the node fail.</summary>
+/// <param name="Limits">Empty if the limits could not be queried.</param>
 public sealed record ConntrackLoad(string DatapathType, ImmutableArray<ConntrackLimit> Limits)
 {
-    /// <summary>From this share on it is worth a word.</summary>
+    /// <summary>The usage ratio at which a warning is reported.</summary>
     private const double Warned = 0.9;
 
     private const string Tracked = "net/netfilter/nf_conntrack_count";
     private const string Most = "net/netfilter/nf_conntrack_max";
 
-    /// <summary>The limit that is reached first.</summary>
+    /// <summary>The limit that is closest to being reached.</summary>
     private ConntrackLimit? Closest => Limits.IsEmpty ? null : Limits.MaxBy(ShareOf);
 
-    /// <summary>How much of that limit is used; 1 if it is reached.</summary>
+    /// <summary>The used fraction of that limit; 1 if it is reached.</summary>
     public double Share => Closest is { } closest ? ShareOf(closest) : 0;
 
     public bool IsFull => Share >= 1;
 
-    /// <summary>What is wrong and what to do about it; null while there is room. It stays the same while connections come and go.</summary>
+    /// <summary>The problem and its remedy; null below the warning threshold. The text does not change with the number of connections.</summary>
     public string? Fault
     {
         get
@@ -40,8 +40,8 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
         }
     }
 
-    /// <summary>Asks Open vSwitch and, for the kernel's datapath, the kernel.</summary>
-    /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+    /// <summary>Queries Open vSwitch and, for the kernel datapath, the kernel.</summary>
+    /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
     /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
     public static async Task<ConntrackLoad> ReadAsync(NodeState state, string runDirectory, Sysctl settings, CancellationToken cancellationToken)
     {
@@ -53,7 +53,7 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
         return new ConntrackLoad(bridge.DatapathType, limits.Any(l => l.Zone is null) || OfKernel(settings) is not { } all ? limits : limits.Insert(0, all));
     }
 
-    /// <summary>How many connections the kernel tracks, the host's own too; null if it tracks none.</summary>
+    /// <summary>The number of connections that the kernel tracks, including the host's own; null if it does not track connections.</summary>
     public static long? TrackedByKernel(Sysctl settings) => Number(settings, Tracked);
 
     private static ConntrackLimit? OfKernel(Sysctl settings) =>

@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Fabric.Messages;
 
-/// <summary>A connection as policies see it: by the addresses and the port with which it began.</summary>
+/// <summary>A connection as policies see it: its original addresses and port.</summary>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="Port">The destination's port; 0 for a protocol without ports.</param>
 public readonly record struct ConnectionTuple(IpAddress Source, IpAddress Target, byte Protocol, ushort Port)
 {
-    /// <summary>What was asked for: <c>tcp/5432</c>, or <c>icmp</c>.</summary>
+    /// <summary>The requested protocol and port: <c>tcp/5432</c>, or <c>icmp</c>.</summary>
     public string Service => Protocol switch
     {
         1 => "icmp",

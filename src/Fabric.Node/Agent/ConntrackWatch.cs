@@ -6,19 +6,19 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Says in time that the connection tracker fills up: nothing else would explain why no new connection begins.</summary>
-/// <param name="state">The node's state now.</param>
-/// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+/// <summary>Warns early that the conntrack table is filling up. Nothing else would explain why new connections fail.</summary>
+/// <param name="state">The node's current state.</param>
+/// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(10);
 
-    /// <summary>It is not told to have room again before so much is free, so that the log does not repeat itself.</summary>
+    /// <summary>Recovery is logged only below this usage ratio, so that the messages do not flap.</summary>
     private const double RoomAgain = 0.8;
 
     private string? _told;
 
-    /// <summary>What was found last; null before the first look, and while Open vSwitch does not answer.</summary>
+    /// <summary>The latest result; null before the first check, and while Open vSwitch does not respond.</summary>
     public ConntrackLoad? Load { get; private set; }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -39,7 +39,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         }
         catch (Exception e) when (e is UnixctlException or SystemCallException)
         {
-            // That Open vSwitch is away is told elsewhere.
+            // An Open vSwitch outage is reported elsewhere.
             Load = null;
             return;
         }

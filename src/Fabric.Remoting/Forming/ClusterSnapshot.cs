@@ -4,10 +4,10 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>What one agent sees in the store at one moment.</summary>
-/// <param name="FoundingVersion">Of the founding record's lease; 0: there is none.</param>
-/// <param name="IsFoundingFresh">Its writer has begun a moment ago, and may be about to say that it is up.</param>
-/// <param name="Seats">By number.</param>
+/// <summary>One agent's snapshot of the cluster store.</summary>
+/// <param name="FoundingVersion">The version of the founding record's lease; 0 if there is none.</param>
+/// <param name="IsFoundingFresh">The founding record's writer has just started, and may be about to report that it is up.</param>
+/// <param name="Seats">The member slots, ordered by number.</param>
 internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVersion, bool IsFoundingFresh, ImmutableArray<Seat> Seats)
 {
     public static ClusterSnapshot Of(ImmutableArray<ObservedLease> leases)
@@ -29,7 +29,7 @@ internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVer
             else if (SlotRecord.Number(lease.Name) is { } number)
             {
                 var record = RemotingJson.TryDecode(lease.Value, RemotingJson.Default.SlotRecord);
-                // Another version may write addresses that this one can't join by.
+                // Another version may write addresses that this version can't use to join.
                 if (record?.Address is not null && !ActorPath.TryParseAddress(record.Address, out _))
                     record = record with { Address = null };
                 seats.Add(new Seat(number, lease.Version, record, isAlive));

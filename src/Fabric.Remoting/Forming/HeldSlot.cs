@@ -3,7 +3,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>A seat that this agent holds or has held: what its record says, and when that must be renewed.</summary>
+/// <summary>A member slot that this agent holds or has held: its record, and when the lease must be renewed.</summary>
 internal sealed class HeldSlot(IClusterStore store, int number, long version, SlotRecord record, TimeSpan duration, TimeProvider time)
 {
     private readonly HeldLease _lease = Lease(store, number, version, record.Instance, duration, time);
@@ -13,10 +13,10 @@ internal sealed class HeldSlot(IClusterStore store, int number, long version, Sl
 
     public SlotRecord Record { get; set; } = record;
 
-    /// <summary>How long until the next writing; zero: now.</summary>
+    /// <summary>The time until the next write; zero if it is due now.</summary>
     public TimeSpan Due => _written != Record || _lease.SinceConfirmed >= duration / 3 ? TimeSpan.Zero : duration / 3 - _lease.SinceConfirmed;
 
-    /// <returns>False: somebody else has it. True if the store doesn't answer, too: then nobody else can take it either.</returns>
+    /// <returns>False if another agent has the slot. An unreachable store gives true, because no other agent can take the slot then.</returns>
     public async Task<bool> WriteAsync(CancellationToken cancellationToken)
     {
         var record = Record;

@@ -3,15 +3,15 @@ using System.Text;
 
 namespace Fabric.Remoting;
 
-/// <summary>Which seat an agent takes: its own again, else one that nobody has.</summary>
-/// <remarks>The first seats are control seats: their holders decide who goes on after a cut. They are taken before all others.</remarks>
+/// <summary>Chooses an agent's member slot: its previous slot, or else a free one.</summary>
+/// <remarks>The first slots are control slots, whose members decide which side survives a network partition. They are filled first.</remarks>
 internal sealed record MemberSlotSelector(int Seats, int MostControlSeats)
 {
     private int ControlSeats => Math.Min(Seats, MostControlSeats);
 
     public bool IsControl(int seat) => seat < ControlSeats;
 
-    /// <returns>The seat's number, and the version of its lease, 0 if there is none; null: all are taken.</returns>
+    /// <returns>The slot's number and the version of its lease (0 without a lease); null if all slots are taken.</returns>
     public (int Number, long Version)? Choose(ClusterSnapshot look, string node)
     {
         var own = look.Seats.FirstOrDefault(s => s.Record?.Node == node && s.Number < Seats);
@@ -21,15 +21,15 @@ internal sealed record MemberSlotSelector(int Seats, int MostControlSeats)
     }
 
     /// <summary>
-    /// Whether the holder of another seat is to take a control seat that nobody has any longer: without that they would become fewer
-    /// with each node that is removed. One agent at a time does it.
+    /// Whether an ordinary member should move to a vacant control slot. Otherwise the number of control members would shrink as nodes are removed. Only one
+    /// agent moves at a time.
     /// </summary>
     public bool MovesUp(ClusterSnapshot look, int seat, string node) =>
         !IsControl(seat)
         && look.Seats.FirstOrDefault(s => s.IsAlive && !IsControl(s.Number))?.Number == seat
         && Free(look, 0, ControlSeats, node) is not null;
 
-    /// <summary>A hundred agents that start at once must not all try the same seat: each begins to look at another one.</summary>
+    /// <summary>Each agent starts searching at a different slot, so that a hundred agents that start at once do not all try the same one.</summary>
     private static (int, long)? Free(ClusterSnapshot look, int first, int end, string node)
     {
         var taken = look.Seats.Where(s => s.IsAlive).Select(s => s.Number).ToHashSet();

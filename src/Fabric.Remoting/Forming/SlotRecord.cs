@@ -2,18 +2,18 @@ using System.Globalization;
 
 namespace Fabric.Remoting;
 
-/// <summary>Who has a seat, which is the right to be a member, and where it is reached.</summary>
-/// <param name="Instance">Random, new with each start of the agent: two processes of one node are two holders.</param>
-/// <param name="Address">Of the agent's present actor system; null: it has none yet.</param>
-/// <param name="Uid">Of that system: another one at the same address has another.</param>
-/// <param name="Epoch">Of the cluster that it is up in; 0: in none.</param>
+/// <summary>The owner of a member slot, and its address. A slot is the right to be a cluster member.</summary>
+/// <param name="Instance">A random id for each start of the agent, so two processes on one node are different owners.</param>
+/// <param name="Address">The address of the agent's current actor system; null if it has none yet.</param>
+/// <param name="Uid">The UID of that actor system. It distinguishes systems at the same address.</param>
+/// <param name="Epoch">The epoch of the cluster in which the agent is up; 0 if there is none.</param>
 internal sealed record SlotRecord(string Node, string Instance, string? Address = null, int Uid = 0, long Epoch = 0)
 {
     private const string NamePrefix = RemotingJson.Prefix + "seat-";
 
     public static string LeaseName(int seat) => string.Create(CultureInfo.InvariantCulture, $"{NamePrefix}{seat:000}");
 
-    /// <returns>Null: the lease is none of a seat.</returns>
+    /// <returns>Null if the lease is not for a member slot.</returns>
     public static int? Number(string leaseName) => leaseName.StartsWith(NamePrefix, StringComparison.Ordinal)
         && int.TryParse(leaseName.AsSpan(NamePrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 }

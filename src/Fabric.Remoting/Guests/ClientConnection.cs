@@ -5,7 +5,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Keeps an agent without a seat connected to a member, so that the cluster hears of it.</summary>
+/// <summary>Keeps a client, an agent without a member slot, connected to a member, so that the cluster knows about it.</summary>
 internal sealed class ClientConnection(ActorSystem system, string node, ClientObservations sightings, TimeProvider time)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromSeconds(4);
@@ -30,12 +30,12 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
     }
 
-    /// <summary>Returns when no member answers any more: those that are known now may be others.</summary>
+    /// <summary>Returns when no member responds any more, because the list of members may have changed.</summary>
     private async Task StayAsync(ImmutableArray<Address> contacts, CancellationToken cancellationToken)
     {
         var settings = ClusterClientSettings.Create(system)
             .WithInitialContacts([.. contacts.Select(c => new RootActorPath(c) / "system" / "receptionist")]);
-        // Members know a guest by its client's name.
+        // Members identify a client by the name of its actor.
         var client = system.ActorOf(ClusterClient.Props(settings), node);
         try
         {
@@ -52,7 +52,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
     }
 
-    /// <summary>Its name is free only when it has ended.</summary>
+    /// <summary>The actor's name can be reused only after the actor has stopped.</summary>
     private static async Task StopAsync(IActorRef client)
     {
         try
@@ -61,7 +61,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
         catch (TaskCanceledException)
         {
-            // The actor system has ended with it, and the next one has free names.
+            // The actor system has terminated too, and the name is free in the next one.
         }
     }
 

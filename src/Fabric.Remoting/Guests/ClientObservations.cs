@@ -3,7 +3,7 @@ using Fabric.Actors;
 
 namespace Fabric.Remoting;
 
-/// <summary>What is known here of agents without a seat, and of this one if it has none. Any thread may read it.</summary>
+/// <summary>This agent's view of the cluster's clients, including itself if it is one. Any thread may read it.</summary>
 internal sealed class ClientObservations(ChangeSignal changed)
 {
     private volatile FrozenSet<string> _present = FrozenSet<string>.Empty;
@@ -22,7 +22,7 @@ internal sealed class ClientObservations(ChangeSignal changed)
         }
     }
 
-    /// <summary>Whether this agent has no seat and is connected to a member.</summary>
+    /// <summary>Whether this agent is a client and is connected to a member.</summary>
     public bool IsAttended
     {
         get => _isAttended;

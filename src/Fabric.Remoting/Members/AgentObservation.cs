@@ -4,14 +4,14 @@ using Akka.Actor;
 namespace Fabric.Remoting;
 
 /// <summary>One agent of the cluster, as Akka on another agent sees it.</summary>
-/// <param name="Address">By which it can be asked (<see cref="RemoteAnswer"/>).</param>
-/// <param name="Status">In Akka's words: joining, weaklyup, up, leaving, exiting or down.</param>
-/// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer, in the order of their names.</param>
-/// <param name="Since">When status or reachability last changed, by the clock of the agent that tells.</param>
+/// <param name="Address">The address for requests to the agent (<see cref="RemoteAnswer"/>).</param>
+/// <param name="Status">Akka's member status: joining, weaklyup, up, leaving, exiting or down.</param>
+/// <param name="UnreachableFrom">The nodes whose heartbeats the agent does not answer, sorted by name.</param>
+/// <param name="Since">When the status or reachability last changed, by the observing agent's clock.</param>
 public sealed record AgentObservation(
     string Node, Address Address, int Seat, bool IsControl, string Status, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since)
 {
-    /// <summary>What its release reads (<see cref="Messages.FormatLevel"/>).</summary>
+    /// <summary>The format level that the agent's release can read (<see cref="Messages.FormatLevel"/>).</summary>
     public int Format { get; init; }
 
     public bool IsReachable => UnreachableFrom.IsEmpty;

@@ -4,7 +4,7 @@ using Fabric.Actors;
 
 namespace Fabric.Remoting;
 
-/// <summary>What this agent's successive cluster systems have last seen of all members. Any thread may read it.</summary>
+/// <summary>The latest observations of all members, kept across restarts of this agent's actor system. Any thread may read them.</summary>
 internal sealed class MemberObservations
 {
     private readonly TimeProvider _time;
@@ -19,27 +19,27 @@ internal sealed class MemberObservations
 
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>Agents without a seat.</summary>
+    /// <summary>The clients: agents without a member slot.</summary>
     public ClientObservations Guests { get; }
 
-    /// <summary>In the order of the nodes' names. The same array until something changes.</summary>
+    /// <summary>Sorted by node name. Returns the same array until an observation changes.</summary>
     public ImmutableArray<AgentObservation> Seen => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _seen));
 
     /// <summary>
-    /// The nodes of the control members that are up and reached: those of the newest release first, because after its upgrade the others can't read what
-    /// the cluster writes, and of these the oldest.
+    /// The nodes of the control members that are up and reachable. Members of the newest release come first, because the others can't read the cluster's
+    /// data after an upgrade. Within a release, the oldest member comes first.
     /// </summary>
     public ImmutableArray<string> Candidates => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _candidates));
 
-    /// <summary>Replaces what was seen before. A sighting that has not changed keeps its time.</summary>
+    /// <summary>Replaces the previous observations. An unchanged observation keeps its timestamp.</summary>
     /// <param name="members">The oldest first.</param>
-    /// <param name="self">The node of the agent that sees them. It reaches itself, whatever others say.</param>
+    /// <param name="self">The observing agent's node. It counts as reachable, regardless of other members' reports.</param>
     public void See(IReadOnlyCollection<AgentObservation> members, string? self = null)
     {
         var before = Volatile.Read(ref _seen).ToDictionary(m => m.Node, StringComparer.Ordinal);
         var now = _time.GetUtcNow();
         var seen = new SortedDictionary<string, AgentObservation>(StringComparer.Ordinal);
-        // An agent that returned to its address may be there twice for a moment: the newest counts.
+        // An agent that has restarted at the same address may briefly appear twice. The newest entry wins.
         foreach (var member in members)
         {
             var old = before.GetValueOrDefault(member.Node);

@@ -5,14 +5,14 @@ using Fabric.Policy;
 
 namespace Fabric.Ui.Map;
 
-/// <summary>Says which connections the policies of a moment refuse, with the judge that explains drops on the command line.</summary>
-/// <remarks>Between two moments of a drag, hardly any node's policies differ, so verdicts are kept. For use by one thread at a time.</remarks>
+/// <summary>Determines which connections the policies deny at a given time, with the evaluator that explains drops on the command line.</summary>
+/// <remarks>Few nodes' policies change between two steps of dragging the timeline, so verdicts are cached. Not thread-safe.</remarks>
 internal sealed class ConnectionEvaluator
 {
     private readonly Dictionary<NodeName, (PolicyState Policies, ServiceEvaluator Judge)> _judges = [];
     private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyVerdict? Refusal)> _known = [];
 
-    /// <param name="nodes">The states of the nodes that pods were on, by the pods' names.</param>
+    /// <param name="nodes">The state of each pod's node, keyed by pod name.</param>
     public MapConnection Judge(MapConnection talk, IReadOnlyDictionary<string, NodeState> nodes)
     {
         var (egress, ingress) = (nodes.GetValueOrDefault(talk.Source), nodes.GetValueOrDefault(talk.Target));

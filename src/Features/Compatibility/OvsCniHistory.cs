@@ -5,7 +5,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility;
 
-/// <summary>Pods' ports on bridges that are not Fabric's, in <c>ports</c> and <c>verify</c>.</summary>
+/// <summary>Pod ports on user-managed bridges, in <c>ports</c> and <c>verify</c>.</summary>
 internal sealed class OvsCniHistory : IPortDetails
 {
     public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => port.Request?.UserBridge is { } user

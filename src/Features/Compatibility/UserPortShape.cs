@@ -4,7 +4,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility;
 
-/// <summary>How a pod's port on a bridge that is not Fabric's looks in Open vSwitch.</summary>
+/// <summary>How a pod's port on a user-managed bridge is represented in Open vSwitch.</summary>
 public static class UserPortShape
 {
     /// <summary>The VLAN columns of its Port.</summary>
@@ -16,7 +16,7 @@ public static class UserPortShape
             : new PortVlans(port.VlanMode, port.Tag, vlans, OvsdbValue.EmptySet);
     }
 
-    /// <summary>Those columns that have a value, as <c>vlan_mode=access tag=100</c>.</summary>
+    /// <summary>The columns that have a value, as in <c>vlan_mode=access tag=100</c>.</summary>
     public static string Words(PortVlans vlans) =>
         string.Join(' ', vlans.ToRow().Where(c => c.Value.Count > 0).OrderBy(c => c.Key != "vlan_mode").Select(c => $"{c.Key}={c.Value}"));
 }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <param name="BridgeResources">The resources of the Node that stand for bridges; null writes none.</param>
+/// <param name="BridgeResources">The Node resources that represent bridges; null if none are published.</param>
 /// <param name="HasVSwitchPeers">Whether to reach the nodes that run k-vswitch.</param>
 /// <param name="HasFlannelPeers">Whether to reach the nodes that run flannel.</param>
 public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool HasVSwitchPeers, bool HasFlannelPeers)
@@ -33,7 +33,7 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
             values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs are objects of Kubernetes");
         if (HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
             values.Fail("flannel-peers", "flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
-        // No default: the port is fixed for the cluster's life, and must not change when this option is removed.
+        // No default: the port is fixed for the cluster's lifetime, and must not change when this option is removed.
         if (HasFlannelPeers && (options.Overlay != OverlayKind.Vxlan || values.Raw.IsDefault("overlay-port")))
             values.Fail("flannel-peers", "set --overlay vxlan, and --overlay-port to flannel's port, which is 8472 by default");
     }

@@ -8,19 +8,19 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What an object says about a node of another network plugin.</summary>
-/// <param name="Tunnel">It has a key, and the plugin's name as its uid. Null if the node needs none or can't have one.</param>
+/// <summary>A node of another network plugin, as described by an API object.</summary>
+/// <param name="Tunnel">Has a tunnel key, and the plugin's name as its uid. Null if the node needs no tunnel or can't have one.</param>
 /// <param name="Fault">A warning for the log.</param>
 internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fault = null);
 
 /// <summary>Keeps a tunnel to every node that still runs another plugin, so that a cluster can migrate node by node.</summary>
 /// <remarks>Once a node's agent has joined the mesh, the mesh decides its tunnel. Lives on the event loop.</remarks>
-/// <param name="closeReason">Why a tunnel is closed when no object asks for it any more.</param>
+/// <param name="closeReason">The reason given for closing a tunnel that no object requires any more.</param>
 internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold fold, IEntityHost host, AgentLog log)
 {
     private HashSet<string> _faults = [];
 
-    /// <summary>Follows the objects and the mesh until cancelled.</summary>
+    /// <summary>Watches the objects and the mesh until cancelled.</summary>
     public async Task RunAsync<T>(Informer<T, ForeignPeer> peers, CancellationToken cancellationToken)
         where T : class, IApiObject
     {

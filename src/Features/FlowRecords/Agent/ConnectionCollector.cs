@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Reads the three sources of connections, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
-    /// <summary>A listing may take at most this share of the time, and a query may raise that to the second one.</summary>
+    /// <summary>The maximum share of time spent on listings, without and with a waiting query.</summary>
     private const double Share = 0.02, ShareOfQueries = 0.1;
 
     private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
@@ -19,7 +19,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     /// <summary>Why connections are not recorded; null if they are.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>No connection is open now unless it was seen open since this time.</summary>
+    /// <summary>A connection counts as open only if it was seen open since this time.</summary>
     public DateTimeOffset ListedSince => _listedAt.Kernel < _listedAt.Userspace ? _listedAt.Kernel : _listedAt.Userspace;
 
     /// <param name="isQuery">Whether a query waits for the latest counts.</param>
@@ -72,7 +72,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         }
         catch (UnixctlException e)
         {
-            // An outage of Open vSwitch has a condition of its own.
+            // An Open vSwitch outage is reported by its own condition.
             Fault = e.IsTransient ? null : $"Open vSwitch does not list its connections: {e.Message}";
         }
     }

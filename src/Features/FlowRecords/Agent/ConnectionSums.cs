@@ -5,13 +5,13 @@ using Fabric.Messages;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Sums up what the datapath reports until it is named. Its size is limited whatever the traffic. One thread at a time.</summary>
+/// <summary>Aggregates the datapath's reports until they are resolved to names. Its size is bounded under any traffic. One thread at a time.</summary>
 /// <param name="inside">The pod and Service CIDRs.</param>
 internal sealed class ConnectionSums(NodeName node, ImmutableArray<Cidr> inside, TimeProvider time)
 {
     public const int MaxKeys = 16_384;
 
-    /// <summary>In each minute. Further ones are summed as one address, so that a flood from outside can't displace the cluster's own flows.</summary>
+    /// <summary>The limit per minute. Further addresses are summed as one, so that an external flood can't displace the cluster's own flows.</summary>
     public const int MaxExternalAddresses = 1024;
 
     private readonly HashSet<IpAddress> _external = [];

@@ -12,7 +12,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
 {
     private const int MaxWaiting = 4096, MaxAttempts = 16_384;
 
-    /// <summary>Packets from the same source port within this time are one attempt. Linux repeats a SYN after at most 64 s.</summary>
+    /// <summary>Packets from the same source port within this time are one attempt. Linux retransmits a SYN after at most 64 s.</summary>
     private static readonly TimeSpan s_attempt = TimeSpan.FromSeconds(70);
 
     private readonly Channel<(PacketIn Packet, DateTimeOffset At)> _waiting = Channel.CreateBounded<(PacketIn, DateTimeOffset)>(MaxWaiting);
@@ -42,12 +42,12 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
             sums.Lose(TrafficLossKind.Denied, lost);
     }
 
-    /// <summary>Adds the copies that the meter has dropped to the losses. It drops none unless some have arrived.</summary>
+    /// <summary>Adds the copies that the meter has dropped to the losses. The meter drops copies only if others have arrived.</summary>
     public async Task CountLossesAsync(CancellationToken cancellationToken)
     {
         if (!_isMeterDue || await meterDrops(cancellationToken) is not { } dropped)
             return;
-        // A meter that was set again counts from 0.
+        // A reconfigured meter restarts at 0.
         var lost = _meterDrops is not { } before ? 0 : dropped >= before ? dropped - before : dropped;
         if (lost > 0)
             sums.Lose(TrafficLossKind.Denied, (long)lost);

@@ -4,7 +4,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Adds the names that must be requested: those of other nodes' pods, and of kube-proxy's Services. Lives on the event loop.</summary>
+/// <summary>Adds the names that need a remote lookup: other nodes' pods, and kube-proxy's Services. Lives on the event loop.</summary>
 /// <param name="services">Null without Kubernetes.</param>
 internal sealed class FlowNamer(RemotePodNames pods, ServiceNames? services = null)
 {

@@ -4,7 +4,7 @@ using Fabric.Agent.Options;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <param name="MaxEvents">The conntrack events in a second above which they are sampled.</param>
+/// <param name="MaxEvents">The number of conntrack events per second above which they are sampled.</param>
 public sealed record FlowRecordOptions(bool IsOn, Retention Retention, int MaxEvents, ImmutableArray<FlowExportTarget> Exports)
 {
     public static OptionSpec[] Specs =>

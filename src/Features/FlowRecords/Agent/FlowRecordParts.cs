@@ -12,7 +12,7 @@ namespace Fabric.FlowRecords.Agent;
 
 internal static class FlowRecordParts
 {
-    /// <summary>Flow records, their export and their metrics, as far as the options ask for them.</summary>
+    /// <summary>Adds flow records, their export and their metrics, if the options enable them.</summary>
     public static IServiceCollection AddFlowRecords(this IServiceCollection services, NodeOptions options)
     {
         services.AddSingleton<IAdminRoutes, TrafficRoutes>();

@@ -9,14 +9,14 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>What the event loop knows of the node at one moment. Immutable.</summary>
+/// <summary>An immutable snapshot of the node's state on the event loop.</summary>
 internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(NetworkName? Network, IpAddress Address), TrafficEnd> Pods, AuditedPolicies Audited)
 {
     /// <summary>The node's pods as policies see them; none while policies are off.</summary>
     public ImmutableArray<PodInfo> PolicyPods { get; init; } = [];
 }
 
-/// <summary>Turns the datapath's sums into flow records, with what this node knows by itself. One thread at a time.</summary>
+/// <summary>Turns the datapath's sums into flow records, using only this node's local state. One thread at a time.</summary>
 /// <remarks>
 /// A connection to a Service has up to three conntrack entries on a node. The one that translates it has both the Service and the endpoint, so it
 /// becomes the record, and the others are skipped.
@@ -27,7 +27,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     // Bits of ct_mark, as in ConntrackLayout.
     private const uint FromGateway = 1, ToService = 2;
 
-    /// <summary>Longer than the listings of a lasting connection are apart.</summary>
+    /// <summary>Longer than the interval between two listings of a long-lived connection.</summary>
     private static readonly TimeSpan s_translated = TimeSpan.FromMinutes(5);
 
     private readonly FrontendIndex _frontends = new();
@@ -51,7 +51,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         }
     }
 
-    /// <summary>Whether a flow has turned out to be only the way to kube-proxy. The host's entry for it may be read after the bridge's.</summary>
+    /// <summary>Whether a flow has turned out to be only the leg to kube-proxy. The host's entry for it may be read after the bridge's.</summary>
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
         && IsOwnPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
@@ -111,10 +111,10 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         };
         if (key.DroppedAt is not null || flow.Verdict != TrafficVerdict.Denied)
             return flow;
-        // A Service's entry is made before policies see the packet, and a cut connection keeps its entry. Their dropped packets are recorded.
+        // A Service's entry is created before policies see the packet, and a blocked connection keeps its entry. Their dropped packets are recorded instead.
         if (counts.ReplyPackets == 0 && (key.Asked is not null || counts.Connections == 0))
             return null;
-        // It passed before the policies changed.
+        // The connection was allowed before the policies changed.
         return flow with { Egress = null, Ingress = null };
 
         TrafficDecision? Ruling(TrafficEnd end, NetworkName? network, PolicyDirection direction) =>

@@ -9,7 +9,7 @@ internal sealed class FlowVerdicts
 {
     private static readonly TrafficDecision s_unexplained = new(TrafficVerdict.Denied, "dropped by a policy; fabric why names it");
 
-    // It remembers the peer sets that it has indexed.
+    // The evaluator caches the peer sets that it has indexed.
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
     private ServiceEvaluator _services = new(new PolicyEvaluator(PolicyState.Empty), []);
     private AuditedPolicies _audited = AuditedPolicies.None;
@@ -35,7 +35,7 @@ internal sealed class FlowVerdicts
             : (audited ?? enforced) is { Outcome: PolicyOutcome.Accepted } accepted ? Describe(TrafficVerdict.Allowed, accepted) : null;
     }
 
-    /// <summary>For a packet that was dropped. The policies may have changed since, or its address may be one of too many.</summary>
+    /// <summary>The decision for a dropped packet. The policies may have changed since, or its address may have been aggregated with others.</summary>
     public TrafficDecision OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
         Of(pod, network, direction, connection) is { Verdict: TrafficVerdict.Denied } ruling ? ruling : s_unexplained;
 

@@ -28,12 +28,12 @@ internal sealed class FrontendIndex
 
     public TrafficService? Find(uint id) => _state.Find(id) is { } frontend ? new TrafficService(NameOf(frontend), null, frontend.Port) : null;
 
-    /// <returns>Without a name if the bridge serves none there.</returns>
+    /// <returns>A Service without a name if the bridge serves none at that address.</returns>
     public TrafficService Find(IpAddress address, byte protocol, ushort port)
     {
         if (!_frontends.TryGetValue((address, protocol, port), out var id) && !_frontends.TryGetValue((Unspecified(address.IsV6), protocol, port), out id))
             return new TrafficService(null, address, port);
-        // A portal is no address that the client knows.
+        // The client never sees a portal address.
         return ServicePortal.Link(address.IsV6).Contains(address) ? Find(id)! : new TrafficService(NameOf(_state.Find(id)!), address, port);
     }
 

@@ -11,10 +11,10 @@ namespace Fabric.FlowRecords.Agent;
 /// Counts the connections in the kernel's conntrack table: those of the kernel datapath, and those that the host translates. One thread at a time.
 /// </summary>
 /// <remarks>
-/// An event counts each new connection, however short. Packets and bytes come from listings and from the event of its end. Each adds the growth since
-/// the last listing. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> if the kernel refuses.
+/// Each new connection is counted from its event, however short it is. Packets and bytes come from listings and from the destroy event, each of which adds
+/// the increase since the last listing. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> on kernel errors.
 /// </remarks>
-/// <param name="maxEvents">In a second. Above it, the kernel delivers a random sample, which is scaled up.</param>
+/// <param name="maxEvents">The limit per second. Above it, the kernel delivers a random sample, which is scaled up.</param>
 internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
 {
     /// <summary>About 5 MB. Further connections get their packets and bytes when they end.</summary>
@@ -30,7 +30,7 @@ internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, in
     private uint _dropped;
     private (long Since, long Events) _rate;
 
-    /// <summary>1 in how many events are read.</summary>
+    /// <summary>The sampling rate: 1 in this many events is read.</summary>
     public uint Sampling { get; private set; } = 1;
 
     /// <summary>False if the host has turned conntrack events off. Listings then count the connections, and miss the shortest.</summary>
@@ -59,7 +59,7 @@ internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, in
         _table ??= HostConnections.Open();
         (_now, _listing) = (time.GetUtcNow(), _listing + 1);
         _table.List(report => Listed(report, isBaseline));
-        // The listing has loaded the module, which brings the setting.
+        // The listing has loaded the kernel module, which provides the sysctl.
         HasEvents = settings.Exists(EventsSetting) && settings.Read(EventsSetting) != "0";
         // The event of a connection that ended during the last listing has been read by now.
         foreach (var (id, followed) in _followed)
@@ -112,7 +112,7 @@ internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, in
         if (KeyOf(report) is not { } key)
             return;
         var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
-        // Closed connections may use only half, so that lasting ones find room.
+        // Closed connections may use only half of the capacity, to leave space for long-lived ones.
         if (_followed.TryGetValue(id, out var listed) || _followed.Count < (report.IsEstablished ? MaxFollowed : MaxFollowed / 2))
         {
             var isNew = listed.Listing == 0 && !HasEvents;
@@ -120,7 +120,7 @@ internal sealed class KernelConnections(ConnectionSums sums, Sysctl settings, in
             if (!isBaseline)
                 counts = CountsOf(report).Since(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
         }
-        // Even an idle entry of the host tells which of the bridge's entries are for a Service.
+        // Even an idle host entry identifies which of the bridge's entries are for a Service.
         if (counts != default || key.Zone == 0)
             sums.Add(key, counts, _now);
     }

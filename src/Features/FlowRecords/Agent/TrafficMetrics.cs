@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Traffic by namespace and verdict, and the losses of flow records. Lives on the event loop.</summary>
 internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IMetricSource
 {
-    /// <summary>For each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
+    /// <summary>The limit for each metric. Further pairs of namespaces are counted as <see cref="Other"/>.</summary>
     public const int MaxSeries = 500;
 
     // Namespace names have no parentheses.

@@ -13,7 +13,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Receives each batch of flow records, on the event loop. It must not wait.</summary>
+/// <summary>Receives each batch of flow records, on the event loop. It must not block.</summary>
 internal interface ITrafficListener
 {
     void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses);
@@ -129,7 +129,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
                 return 0;
             var state = _state();
             _sums.DefaultZone = state.Bridge.Configured?.ConntrackZone ?? 0;
-            // A client that leaves must not end a listing in the middle, which would count its first part twice.
+            // A client that disconnects must not abort a listing, because its first part would then be counted twice.
             var working = isQuery ? CancellationToken.None : cancellationToken;
             var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, working), working);
             if (!_sums.IsEmpty && _snapshot() is var now)

@@ -5,10 +5,10 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>The agent's file of flow records. A failure costs records, and never stops the agent. One thread at a time, off the event loop.</summary>
+/// <summary>The agent's file of flow records. A failure loses records, but never stops the agent. One thread at a time, off the event loop.</summary>
 internal sealed class TrafficStore(string path, NodeName node, Retention retention, TimeProvider time, AgentLog log) : IDisposable
 {
-    /// <summary>An idle node writes this often, so that the next agent knows when recording stopped.</summary>
+    /// <summary>The write interval of an idle node, so that the next agent knows when recording stopped.</summary>
     private static readonly TimeSpan s_heartbeat = TimeSpan.FromMinutes(1);
 
     private TrafficWriter? _writer;

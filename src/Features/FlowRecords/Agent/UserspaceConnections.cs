@@ -5,13 +5,13 @@ using Fabric.Ovs.Unixctl;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Counts the connections of the userspace datapath by comparing listings. It has neither events nor counters. One thread at a time.</summary>
-/// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
+/// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class UserspaceConnections(ConnectionSums sums, string runDirectory, TimeProvider time)
 {
-    /// <summary>A longer list would stop ovs-vswitchd's main thread for over a second.</summary>
+    /// <summary>A longer listing would block ovs-vswitchd's main thread for over a second.</summary>
     public const int MaxEntries = 250_000;
 
-    /// <summary>Open vSwitch keeps a closed connection so long. Listings that are further apart miss some.</summary>
+    /// <summary>How long Open vSwitch keeps a closed connection. Listings at longer intervals miss some connections.</summary>
     private static readonly TimeSpan s_remembered = TimeSpan.FromSeconds(30);
 
     private HashSet<long> _known = [];
@@ -50,7 +50,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, string runDirect
         var (source, asked, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
         var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, asked) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
         var isNew = present.Add(id) && !_known.Contains(id) && !isBaseline;
-        // Without counters, a lasting UDP flow shows only as an open one.
+        // Without counters, a long-lived UDP flow is visible only as an open connection.
         var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PortRange.Udp;
         if (!isNew && !isOpen)
             return;

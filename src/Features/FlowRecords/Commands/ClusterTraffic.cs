@@ -76,7 +76,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
         return Of(answers, silent, query.Filter);
     }
 
-    /// <summary>Sentences on what the records lack.</summary>
+    /// <summary>Warnings about missing records.</summary>
     public IEnumerable<string> Warnings(Func<DateTimeOffset, string> time) =>
     [
         .. Silent.Select(s => $"the records of node {s.Node} are missing: {s.Error}"),

@@ -3,16 +3,16 @@ using System.Runtime.CompilerServices;
 namespace Fabric.FlowRecords;
 
 /// <summary>
-/// Follows traffic by repeating one query and reporting how its sums have grown. So a connection counts once, whichever node reports it first.
+/// Follows traffic by repeating one query and reporting the increase in its sums. So a connection counts once, whichever node reports it first.
 /// </summary>
 internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> askSince, TimeProvider time)
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The query's start then moves up, so that its answer stays small.</summary>
+    /// <summary>After this time, the query's start is advanced to keep the response small.</summary>
     private static readonly TimeSpan s_window = TimeSpan.FromMinutes(5);
 
-    /// <summary>The first answer has no records. It says that the nodes were reached.</summary>
+    /// <summary>The first result has no records. It confirms that the nodes were reached.</summary>
     public async IAsyncEnumerable<ClusterTraffic> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var since = StartOfWindow();
@@ -26,10 +26,10 @@ internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<C
             var baseline = next == since ? null : await askSince(next, cancellationToken);
             var now = await askSince(since, cancellationToken);
             yield return Growth(before, now);
-            // What a silent node has reported is not new when it answers again.
+            // Keep an unresponsive node's records, so that they do not count as new when it responds again.
             var missing = before.Records.Where(r => now.Silent.Any(s => s.Node == r.Node)).ExceptBy(now.Records.Select(r => r.Flow), r => r.Flow);
             (since, before) = (next, baseline ?? now with { Records = [.. now.Records, .. missing] });
-            // In a large cluster, the agents spend at most a fifth of the time on it.
+            // In a large cluster, the agents spend at most a fifth of the time on these queries.
             pause = TimeSpan.FromTicks(Math.Max(s_interval.Ticks, 4 * time.GetElapsedTime(began).Ticks));
         }
     }

@@ -58,7 +58,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         return command;
     }
 
-    /// <exception cref="CommandException">The text is no time.</exception>
+    /// <exception cref="CommandException">The text is not a valid time.</exception>
     public static DateTimeOffset? TimeOf(ParseResult parsed, Option<string?> option) =>
         HistoryOptions.Bound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
         : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option.Name} {bound} is the number of an event in one journal: give a time");
@@ -137,7 +137,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         }
     }
 
-    /// <param name="journals">Empty: those of the agents.</param>
+    /// <param name="journals">Empty to fetch the agents' journals.</param>
     private async Task<int> ExplainAsync(ParseResult parsed, ClusterTraffic traffic, string[] journals, CancellationToken cancellationToken)
     {
         await WarnAsync(traffic);
@@ -150,7 +150,7 @@ internal sealed class ObserveCommand(CommonOptions common)
             if (TrafficWords.MasqueradedAs(record.Flow) is { } address)
                 output.Write($"A node has masqueraded this client, so the target's policies see it as {address}.\n\n");
         }
-        // Its pods may be gone, so name the nodes that had them.
+        // The record's pods may be gone, so name the nodes that they ran on.
         var nodes = new[] { record.Flow.Source.Node, record.Flow.Target.Node, record.Node }.OfType<NodeName>().Distinct().ToArray();
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         journals = journals.Length > 0 ? journals : await FetchedJournals.FetchAsync(agent, nodes, null, cancellationToken);

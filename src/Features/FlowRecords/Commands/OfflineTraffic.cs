@@ -14,7 +14,7 @@ internal sealed class OfflineTraffic : IDisposable
     public IEnumerable<string> Journals => _nodes.Select(node => node.Journal);
 
     /// <exception cref="HistoryException">A file is missing, or neither a journal nor a support bundle.</exception>
-    /// <exception cref="CommandException">Two journals are of one node.</exception>
+    /// <exception cref="CommandException">Two journals belong to the same node.</exception>
     public async Task OpenAsync(string[] paths, CancellationToken cancellationToken)
     {
         foreach (var (index, path) in paths.Index())

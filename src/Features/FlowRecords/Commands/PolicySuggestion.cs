@@ -5,11 +5,11 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>NetworkPolicies that allow the recorded traffic of a namespace's workloads, and isolate them against the rest.</summary>
-/// <param name="Notes">Where the policies are wider than the traffic, or leave some of it out.</param>
+/// <summary>NetworkPolicies that allow the recorded traffic of a namespace's workloads, and deny all other traffic.</summary>
+/// <param name="Notes">Notes on where the policies allow more than the recorded traffic, or omit some of it.</param>
 internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
 {
-    /// <summary>With more external addresses on one port, the rule allows all.</summary>
+    /// <summary>If more external addresses use one port, the rule allows all addresses.</summary>
     public const int MaxAddresses = 16;
 
     private const string NamespaceLabel = "kubernetes.io/metadata.name";
@@ -73,7 +73,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         if (isAudited)
             metadata["annotations"] = new JsonObject { [Fabric.Policy.PolicyReader.Audit] = "true" };
         var spec = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
-        // A pod and its own node always reach each other, and so does a pod reach itself.
+        // A pod can always reach its own node and itself, and its node can always reach it.
         var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null) && s.Peer != s.Pod);
         foreach (var direction in needed.GroupBy(s => s.Direction).OrderBy(d => d.Key))
             spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);

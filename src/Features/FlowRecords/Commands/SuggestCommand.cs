@@ -60,7 +60,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
-    /// <summary>The last day's pods. An agent that follows no policies does not know them, and the flow records then have to do.</summary>
+    /// <summary>The last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
     private static async Task<List<RecordedPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
     {
         var (path, json, pods) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<RecordedPod>());

@@ -43,6 +43,6 @@ internal static class TrafficView
         table.Write(output);
     }
 
-    /// <summary>A pod pair has a record for each family, which only this tells apart.</summary>
+    /// <summary>A pod pair has one record for each IP family, and only this suffix distinguishes them.</summary>
     private static string PortOf(TrafficFlow flow) => flow.Source.Address.IsV6 ? $"{flow.PortName} (IPv6)" : flow.PortName;
 }

@@ -5,7 +5,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>How the command and the web UI word flow records.</summary>
+/// <summary>Formats flow records for the CLI and the web UI.</summary>
 internal static class TrafficWords
 {
     /// <summary>The journal's default retention: the change that caused a verdict may be much older than the connection.</summary>
@@ -19,14 +19,16 @@ internal static class TrafficWords
         _ => $"{Number(counts.Connections)}, {Number(counts.Open)} open",
     };
 
-    /// <returns>Null where the datapath counts none.</returns>
+    /// <returns>Null if the datapath does not count bytes.</returns>
     public static string? Bytes(TrafficCounts counts) => counts.TotalPackets == 0 ? null : Words.Bytes(counts.TotalBytes);
 
     public static string Number(long count) => count.ToString(CultureInfo.InvariantCulture);
 
     public static string Verdict(TrafficFlow flow) => flow.Verdict == TrafficVerdict.Allowed ? "allowed" : Names.Of(flow.Verdict).ToUpperInvariant();
 
-    /// <summary>The address that the target's policies saw instead of the client's; null if they saw that, or if the client's own policies decided.</summary>
+    /// <summary>
+    /// The address that the target's policies saw instead of the client's; null if they saw the client's address, or if the client's own policies decided.
+    /// </summary>
     public static IpAddress? MasqueradedAs(TrafficFlow flow) =>
         flow.Target.Kind == TrafficEndKind.Pod && flow.Egress is not { Verdict: not TrafficVerdict.Allowed } ? flow.TranslatedSource : null;
 
@@ -35,7 +37,7 @@ internal static class TrafficWords
     /// <summary>Source and target as <c>fabric why</c> takes them.</summary>
     public static (string Source, string Target) Ends(TrafficFlow flow)
     {
-        // Only addresses choose the family and the network.
+        // The IP family and the network can be selected only by address.
         var isByAddress = flow.Source.Address.IsV6 || flow.Network is not null;
         return (MasqueradedAs(flow)?.ToString() ?? Of(flow.Source), Of(flow.Target));
 

@@ -23,7 +23,7 @@ internal sealed class WorkloadSelectors
             .DistinctBy(pod => (pod.Namespace, pod.Name)).ToLookup(pod => (string?)pod.Namespace);
     }
 
-    /// <returns><c>KEY=VALUE,…</c>; null if the pod's workload has no lasting label.</returns>
+    /// <returns><c>KEY=VALUE,…</c>; null if the pod's workload has no stable label.</returns>
     public string? LabelsOf(TrafficEnd pod) => _lasting.GetValueOrDefault((pod.Namespace, pod.Workload));
 
     public static JsonObject MatchLabels(string labels) => new()
@@ -31,8 +31,8 @@ internal sealed class WorkloadSelectors
         ["matchLabels"] = new JsonObject(Workloads.Parse(labels).Select(label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value))),
     };
 
-    /// <summary>Selects by labels, without the other workloads that have these too.</summary>
-    /// <param name="note">Gets a sentence for each workload that the labels alone would select by mistake.</param>
+    /// <summary>Selects by labels, excluding other workloads that have the same labels.</summary>
+    /// <param name="note">Receives a note for each workload that the labels alone would select by mistake.</param>
     public JsonObject Select(string ns, string labels, Action<string> note)
     {
         var wanted = Workloads.Parse(labels);
@@ -63,7 +63,7 @@ internal sealed class WorkloadSelectors
         return selector;
     }
 
-    /// <summary>Records of earlier versions may have labels of one run, and a pod's first records may have none.</summary>
+    /// <summary>Records from earlier versions may have labels specific to one run, and a pod's first records may have no labels.</summary>
     private static string? Common(IEnumerable<string?> selectors) => string.Join(',', selectors.OfType<string>().DefaultIfEmpty("")
         .Select(selector => Workloads.Parse(selector).AsEnumerable()).Aggregate((a, b) => a.Intersect(b))
         .Where(label => !Workloads.IsOfOneRun(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;

@@ -23,7 +23,7 @@ public readonly record struct DeniedMinute(DateTimeOffset Last, long Connections
 [JsonSerializable(typeof(TrafficAnswer))]
 public sealed partial class TrafficJson : JsonSerializerContext;
 
-/// <summary>The stored form of a flow leaves out what is null.</summary>
+/// <summary>The stored form of a flow omits null values.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(TrafficFlow))]
 public sealed partial class StoredTrafficJson : JsonSerializerContext;

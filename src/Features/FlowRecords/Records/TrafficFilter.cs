@@ -54,7 +54,7 @@ public sealed record TrafficFilter
             Verdict = Text("verdict")?.ToLowerInvariant() switch
             {
                 null => null,
-                // The second names are Hubble's.
+                // The alternative names are Hubble's.
                 "allowed" or "forwarded" => TrafficVerdict.Allowed,
                 "denied" or "dropped" => TrafficVerdict.Denied,
                 "audit" => TrafficVerdict.Audit,

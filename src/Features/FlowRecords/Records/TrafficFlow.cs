@@ -5,7 +5,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>What the connections of one flow record have in common: everything except the source port. Its JSON is a storage format.</summary>
+/// <summary>The fields that the connections of one flow record share: everything except the source port. Its JSON is a storage format.</summary>
 /// <param name="Target">For a connection to a Service, the endpoint.</param>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="Port">The target's port; 0 for a protocol without ports.</param>
@@ -30,7 +30,7 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
 
     public TrafficVerdict Verdict => Decisive?.Verdict ?? TrafficVerdict.Allowed;
 
-    /// <summary>The stricter of the two results; of equal ones, the target's.</summary>
+    /// <summary>The stricter of the two results; the target's if they are equal.</summary>
     [JsonIgnore]
     public TrafficDecision? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
 
@@ -69,7 +69,7 @@ public sealed record TrafficService([property: Redact(Sensitive.Service)] string
 
 /// <summary>The result of one pod's policies.</summary>
 /// <param name="Policy">The policy of the deciding rule, or the policies that isolate the pod, separated by commas.</param>
-/// <param name="Rule">The rule's place in its policy, such as <c>ingress[0]</c>; null if no rule matched.</param>
+/// <param name="Rule">The rule's position in its policy, such as <c>ingress[0]</c>; null if no rule matched.</param>
 public sealed record TrafficDecision(TrafficVerdict Verdict, string Reason, string? Policy = null, string? Rule = null);
 
 /// <summary>In the order of strictness.</summary>
@@ -87,7 +87,7 @@ public enum TrafficVerdict
     Denied,
 }
 
-/// <summary>What <see cref="TrafficFlow.OutboundSource"/> is called in each output.</summary>
+/// <summary>The name of <see cref="TrafficFlow.OutboundSource"/> in each output format.</summary>
 public static class OutboundSourceName
 {
     public const string Json = "egressIp", Column = "EGRESS IP", Otlp = "flow.egress_ip";

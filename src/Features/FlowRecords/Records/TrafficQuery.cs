@@ -12,7 +12,7 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
 
     public static ImmutableArray<string> Parameters { get; } = ["since", "until", "limit", "denials", .. TrafficFilter.Parameters];
 
-    /// <summary>The most records of one node.</summary>
+    /// <summary>The maximum number of records per node.</summary>
     public int Limit { get; init; } = DefaultLimit;
 
     /// <summary>Whether to fill in <see cref="TrafficAnswer.Denials"/>.</summary>

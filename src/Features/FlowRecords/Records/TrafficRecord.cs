@@ -17,7 +17,7 @@ public sealed record TrafficRecord(DateTimeOffset First, DateTimeOffset Last, No
 
 /// <summary>Packets and bytes are 0 where the datapath does not count them. Bytes include the IP header.</summary>
 /// <param name="Connections">New connections, or denied attempts.</param>
-/// <param name="Open">The most connections that were seen open at once.</param>
+/// <param name="Open">The maximum number of connections that were seen open at once.</param>
 /// <param name="Packets">From the source to the target.</param>
 public readonly record struct TrafficCounts(long Connections, long Open = 0, long Packets = 0, long Bytes = 0, long ReplyPackets = 0, long ReplyBytes = 0)
 {
@@ -27,14 +27,14 @@ public readonly record struct TrafficCounts(long Connections, long Open = 0, lon
     [JsonIgnore]
     public long TotalBytes => Bytes + ReplyBytes;
 
-    /// <summary>Adds the counts of another time.</summary>
+    /// <summary>Adds the counts of another time range.</summary>
     public TrafficCounts Plus(TrafficCounts other) => And(other) with { Open = Math.Max(Open, other.Open) };
 
-    /// <summary>Adds the counts of other connections in the same time.</summary>
+    /// <summary>Adds the counts of other connections in the same time range.</summary>
     public TrafficCounts And(TrafficCounts other) => new(Connections + other.Connections, Open + other.Open,
         Packets + other.Packets, Bytes + other.Bytes, ReplyPackets + other.ReplyPackets, ReplyBytes + other.ReplyBytes);
 
-    /// <summary>The growth since earlier counts; never negative.</summary>
+    /// <summary>The increase since earlier counts; never negative.</summary>
     public TrafficCounts Since(TrafficCounts earlier) => new(Math.Max(0, Connections - earlier.Connections), Open,
         Math.Max(0, Packets - earlier.Packets), Math.Max(0, Bytes - earlier.Bytes),
         Math.Max(0, ReplyPackets - earlier.ReplyPackets), Math.Max(0, ReplyBytes - earlier.ReplyBytes));

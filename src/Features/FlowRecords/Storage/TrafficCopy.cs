@@ -5,12 +5,12 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>Copies a node's flow records for a support bundle, also while its agent writes.</summary>
+/// <summary>Copies a node's flow records for a support bundle, even while its agent is writing.</summary>
 public static class TrafficCopy
 {
     /// <param name="since">Rounded down to the hour.</param>
     /// <param name="redaction">Null keeps names and addresses.</param>
-    /// <exception cref="JournalException">The records can't be read or written. There is no copy then.</exception>
+    /// <exception cref="JournalException">The records can't be read or written. The copy is deleted in that case.</exception>
     public static void Write(string path, string copy, DateTimeOffset since, Redaction? redaction)
     {
         try
@@ -26,7 +26,7 @@ public static class TrafficCopy
             to.Execute("DELETE FROM meta");
             CopyNumbers(from, to, "meta", 2, (_, value) => value);
             to.Execute("COMMIT");
-            // One file, which can also be read from a folder that can't be written.
+            // Use a single file, which can also be read from a read-only folder.
             to.Execute("PRAGMA journal_mode = DELETE");
         }
         catch
@@ -50,7 +50,7 @@ public static class TrafficCopy
         }
     }
 
-    /// <returns>The new id of each flow. An id is a hash of the flow, so it would confirm a guess.</returns>
+    /// <returns>The new id of each flow. An id is a hash of the flow, so the old id could confirm a guess of the redacted data.</returns>
     private static Dictionary<long, long> CopyFlows(SqliteConnection from, SqliteConnection to, long hour, Redaction? redaction, string path)
     {
         using SqliteStatement select = from.PrepareOnce("SELECT id, hour, json FROM flow WHERE hour >= ?1"),

@@ -9,7 +9,7 @@ public static class TrafficFile
 {
     public const string Name = "traffic.db";
 
-    /// <summary>The widths of the sums, in seconds.</summary>
+    /// <summary>The bucket widths of the sums, in seconds.</summary>
     internal const long Minute = 60, Hour = 3600;
 
     /// <summary>In the table <c>note</c>, the kind of a minute's denied connections. The other kinds are losses.</summary>

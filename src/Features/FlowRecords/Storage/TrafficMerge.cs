@@ -7,10 +7,10 @@ namespace Fabric.FlowRecords;
 /// <remarks>The source's node knows the Service and the egress rule. The target's node knows the ingress rule, and so the final verdict.</remarks>
 public static class TrafficMerge
 {
-    /// <summary>How far two nodes' times for one connection may differ, by their polling and their clocks.</summary>
+    /// <summary>How much two nodes' timestamps for one connection may differ, because of polling and clock skew.</summary>
     private static readonly TimeSpan s_skew = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time between two listings of the userspace datapath. No record's time is more exact.</summary>
+    /// <summary>The interval between two listings of the userspace datapath, which limits the precision of a record's time.</summary>
     private static readonly TimeSpan s_listing = TimeSpan.FromSeconds(2);
 
     /// <returns>One record for each flow, oldest first.</returns>
@@ -42,7 +42,7 @@ public static class TrafficMerge
         if (sources.Length == 1 && targets.Length == 1)
         {
             var (sent, received) = (sources[0], targets[0]);
-            // If a node has lost some of it, the other one has more.
+            // If one node has lost some of the counts, the other node's are higher.
             var larger = (sent.Counts.Connections, sent.Counts.TotalBytes).CompareTo((received.Counts.Connections, received.Counts.TotalBytes)) > 0;
             return [Combine(sent, received, larger && received.Flow.Verdict != TrafficVerdict.Denied ? sent : received)];
         }
@@ -56,8 +56,8 @@ public static class TrafficMerge
     }
 
     /// <summary>
-    /// The results of both nodes have changed, not necessarily at once. Each of the target's records takes its connections from the source's records of the
-    /// same time, the strictest first, so that no connection gets the verdict of another time.
+    /// Both nodes' verdicts have changed, not necessarily at the same time. Each target record, strictest first, takes its connections from the source
+    /// records of the same period, so that no connection gets the verdict of another period.
     /// </summary>
     private static IEnumerable<TrafficRecord> Apportion(TrafficRecord[] sources, TrafficRecord[] targets)
     {
@@ -76,7 +76,7 @@ public static class TrafficMerge
                 unused.Remove(sent);
                 yield return Combine(sent, received, (share == received.Counts ? received : Within(received, sent)) with { Counts = share });
             }
-            // Connections that were only open, or that the source's node has lost.
+            // Connections that were only seen open, or that the source's node failed to record.
             if (rest != default)
             {
                 unused.Remove(closest[0]);
@@ -87,7 +87,7 @@ public static class TrafficMerge
             yield return Combine(sent, targets.MaxBy(received => ShareWithin(sent, received))!, sent with { Counts = sent.Counts with { Connections = 0 } });
     }
 
-    /// <summary>How much of a record's time lies within another's; negative if none does.</summary>
+    /// <summary>The fraction of a record's time range that lies within another's; negative if they do not overlap.</summary>
     private static double ShareWithin(TrafficRecord part, TrafficRecord other) =>
         (Earlier(part.Last, other.Last) - Later(part.First, other.First) + s_listing) / (part.Last - part.First + s_listing);
 
@@ -108,7 +108,7 @@ public static class TrafficMerge
 
     private static DateTimeOffset Later(DateTimeOffset a, DateTimeOffset b) => a > b ? a : b;
 
-    /// <summary>The last record, without what the others contradict.</summary>
+    /// <summary>The last record, without the fields in which the other records differ.</summary>
     private static TrafficRecord Common(TrafficRecord[] sources)
     {
         var last = sources.MaxBy(s => s.Last)!;

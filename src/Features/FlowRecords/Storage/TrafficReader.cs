@@ -9,7 +9,7 @@ using static Fabric.FlowRecords.TrafficFile;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>Answers queries from a node's file of flow records, also while its agent writes. Any thread.</summary>
+/// <summary>Answers queries from a node's file of flow records, even while its agent is writing. Thread-safe.</summary>
 public static class TrafficReader
 {
     /// <remarks>The time range is rounded outwards to minutes, or to hours where the size limit has deleted the minutes.</remarks>

@@ -22,7 +22,7 @@ public sealed record TrafficSummary(
                Count(same, TrafficVerdict.Denied), Count(same, TrafficVerdict.Audit)),
     ];
 
-    // A connection that was open when the verdict changed is not a new one, but must show.
+    // A connection that was open when the verdict changed is not new, but must still be counted.
     private static long Count(IEnumerable<TrafficRecord> records, TrafficVerdict verdict) =>
         records.Where(r => r.Flow.Verdict == verdict).Sum(r => Math.Max(1, r.Counts.Connections));
 }

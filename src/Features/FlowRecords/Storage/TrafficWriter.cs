@@ -49,8 +49,8 @@ public sealed class TrafficWriter : IDisposable
         }
     }
 
-    /// <summary>Writes all or nothing.</summary>
-    /// <param name="pods">The node's own, with all that policies can select them by.</param>
+    /// <summary>Writes atomically.</summary>
+    /// <param name="pods">The node's own pods, with all properties that policies can select on.</param>
     public void Write(IEnumerable<TrafficRecord> records, IEnumerable<TrafficLoss> losses, DateTimeOffset now, params IEnumerable<RecordedPod> pods) =>
         InTransaction(() =>
     {
@@ -66,7 +66,7 @@ public sealed class TrafficWriter : IDisposable
         _recorded.Bind(1, now.ToUnixTimeMilliseconds()).Run();
     });
 
-    /// <summary>Deletes what is too old. If the file is still too large, it deletes the oldest minutes, and only then the oldest hours.</summary>
+    /// <summary>Deletes expired records. If the file is still too large, it deletes the oldest minutes, and only then the oldest hours.</summary>
     public void Trim(Retention retention, DateTimeOffset now)
     {
         var thisHour = Floor(now.ToUnixTimeSeconds(), Hour);

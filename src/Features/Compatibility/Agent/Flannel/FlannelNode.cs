@@ -16,7 +16,7 @@ internal static class FlannelNode
         [(false, "public-ip", "backend-data"), (true, "public-ipv6", "backend-v6-data")];
 
     /// <returns>Null if flannel has never run on the node.</returns>
-    /// <exception cref="FormatException">Fabric can't join what the annotations describe.</exception>
+    /// <exception cref="FormatException">The annotations describe an overlay that Fabric can't join.</exception>
     public static TunnelEvent.TunnelOpened? TunnelTo(NodeObject node, ImmutableArray<Cidr> clusterCidrs)
     {
         var annotations = node.Metadata.Annotations ?? ImmutableSortedDictionary<string, string>.Empty;

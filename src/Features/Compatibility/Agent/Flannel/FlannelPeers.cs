@@ -11,13 +11,13 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run flannel.</summary>
 /// <remarks>
-/// Those nodes need no change. A migrated Node keeps flannel's annotations, so they go on sending its pods' packets to its address, and Fabric's bridge
+/// Those nodes need no change. A migrated Node keeps flannel's annotations, so they keep sending its pods' packets to its address, and Fabric's bridge
 /// accepts any destination MAC from a tunnel.
 /// </remarks>
 internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log) : IAgentPart
 {
-    /// <summary>flannel's devices would keep the overlay port, and their routes are more specific than Fabric's.</summary>
-    /// <exception cref="AgentException">This machine still has them.</exception>
+    /// <summary>Refuses leftover flannel devices: they would occupy the overlay port, and their routes are more specific than Fabric's.</summary>
+    /// <exception cref="AgentException">The devices still exist on this machine.</exception>
     public static void RefuseLeftovers()
     {
         using var netlink = RouteNetlink.Open();
@@ -55,7 +55,7 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
     }
 }
 
-/// <summary>Refuses the start on a node that still has flannel's devices.</summary>
+/// <summary>Prevents startup on a node that still has flannel's devices.</summary>
 internal sealed class FlannelStart : IStartStep
 {
     public Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) =>

@@ -3,7 +3,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What k-vswitch says of a node, which has the object's name.</summary>
+/// <summary>k-vswitch's description of a node. The object has the node's name.</summary>
 public sealed record VSwitchConfigObject(ObjectMeta Metadata, VSwitchConfigSpec? Spec = null) : IApiObject
 {
     public static ResourceKind<VSwitchConfigObject> Resource { get; } = new(

@@ -10,6 +10,6 @@ internal sealed class VSwitchConfigurationReader : ConfigurationReader
     public override CniConfiguration Read(ConfigurationInput input) =>
         base.Read(input) with { IsDefaultGateway = ReadFor(input.Command, () => CniJson.Bool(input.Json, "isDefaultGateway"), false) };
 
-    // k-vswitch ignores its key, and its users have values there that do not fit into a tunnel.
+    // k-vswitch ignores this key, and existing configurations have values that are too large for a tunnel.
     protected override int Mtu(ConfigurationInput input) => 0;
 }

@@ -6,18 +6,18 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Settings of k-vswitch, by its own keys.</summary>
-/// <param name="Source">Where they stand, for messages.</param>
-/// <param name="IsOfOneNode">Whether they are one node's. Where they differ from this agent's options, that node alone is not reached.</param>
+/// <summary>k-vswitch's settings, under its own key names.</summary>
+/// <param name="Source">The origin of the settings, for messages.</param>
+/// <param name="IsOfOneNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
 public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableSortedDictionary<string, string> Values)
 {
     private static readonly (string Key, string Option)[] s_options =
         [("clusterCIDR", "cluster-cidr"), ("serviceCIDR", "service-cidr"), ("overlayType", "overlay")];
 
-    /// <summary>Whether this adds to the options, or only confirms them.</summary>
+    /// <summary>Whether the settings can fill in an unset option, rather than only confirm the options.</summary>
     public static bool CanAddTo(RawOptions raw) => s_options.Any(o => raw.IsDefault(o.Option));
 
-    /// <summary>Gives each option that nobody has set k-vswitch's value, and reports options and settings that contradict each other.</summary>
+    /// <summary>Fills each unset option with k-vswitch's value, and reports conflicts between options and settings.</summary>
     /// <returns>The options that were set.</returns>
     public static IReadOnlyList<string> AddTo(RawOptions raw, IEnumerable<VSwitchSettings> all, ICollection<string> errors)
     {

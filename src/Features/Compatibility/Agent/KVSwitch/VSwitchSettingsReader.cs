@@ -5,11 +5,11 @@ using Fabric.Kubernetes;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>
-/// Reads how k-vswitch is set up in this cluster: from its ConfigMap, and without one from the VSwitchConfig objects, into which its controller writes
-/// what its flags say.
+/// Reads the cluster's k-vswitch settings from its ConfigMap. Without one, reads them from the VSwitchConfig objects, to which its controller copies its
+/// flags.
 /// </summary>
-/// <param name="stateDir">Keeps what was read last, for a start while the API does not answer.</param>
-/// <param name="report">Receives a sentence about what could not be read or kept.</param>
+/// <param name="stateDir">Stores the last settings read, for startup while the API server is unreachable.</param>
+/// <param name="report">Receives a message if the settings could not be read or stored.</param>
 public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, Action<string> report)
 {
     private const string Namespace = "kube-system";
@@ -18,13 +18,13 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
     private readonly RememberedValue<ImmutableArray<VSwitchSettings>> _last = new(
         Path.Combine(stateDir, "k-vswitch.json"), VSwitchSettingsJson.Default.ImmutableArrayVSwitchSettings, "k-vswitch's settings", report);
 
-    /// <returns>Empty if k-vswitch has none. Null if the API does not answer, and did not at any earlier start either.</returns>
+    /// <returns>Empty if k-vswitch has no settings. Null if the API server is unreachable and no earlier start has stored any.</returns>
     public async Task<ImmutableArray<VSwitchSettings>?> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
             var found = await ConfigMapAsync(cancellationToken) is { Values.IsEmpty: false } map ? [map] : await ObjectsAsync(cancellationToken);
-            // Other nodes still use them, and an overlay of another kind would cut this one off.
+            // Other nodes still use the stored settings, and a different overlay type would disconnect this node.
             return found.IsEmpty ? Last() ?? found : found;
         }
         catch (KubernetesException e)
@@ -35,7 +35,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         }
     }
 
-    /// <summary>Keeps the settings for a start without the API.</summary>
+    /// <summary>Stores the settings for startup without the API server.</summary>
     public void Remember(ImmutableArray<VSwitchSettings> settings) => _last.Write(settings);
 
     private ImmutableArray<VSwitchSettings>? Last() => _last.TryRead(out var settings) ? settings : null;
@@ -64,7 +64,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         try
         {
             var page = await api.ListAsync(VSwitchConfigObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken);
-            // Its controller writes the same into all of them.
+            // k-vswitch's controller writes the same settings to all objects.
             return [.. page.Items.Select(Of).DistinctBy(s => string.Join(' ', s.Values))];
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)

@@ -17,7 +17,7 @@ internal sealed class VSwitchStart : IStartStep
             return null;
         var reader = new VSwitchSettingsReader(api, raw.Text("state-dir")!, report);
         var settings = await reader.ReadAsync(cancellationToken);
-        // An agent that ran here before began without them, and a restart must not need the API.
+        // If an agent has run here before, it started without these settings, and a restart must not depend on the API server.
         if (settings is null && VSwitchSettings.CanAddTo(raw) && !StateDirectory.IsInUse(raw.Text("state-dir")!))
         {
             throw new AgentException("the first start needs k-vswitch's settings from the Kubernetes API, because --cluster-cidr, --service-cidr "

@@ -11,15 +11,15 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What a pod of the plugin Linen needs, as it stands in <c>external_ids</c> of the Open vSwitch bridge until the pod is gone.</summary>
-/// <param name="Network">The CNI network's name, by which GC goes.</param>
+/// <summary>The requirements of a Linen pod. They are stored in the Open vSwitch bridge's <c>external_ids</c> until the pod is deleted.</summary>
+/// <param name="Network">The CNI network's name, which GC uses to select attachments.</param>
 /// <param name="LinuxBridge">The bridge that the pod is on.</param>
-/// <param name="Controller">As Open vSwitch takes it (<c>tcp:…</c>); null: none.</param>
+/// <param name="Controller">In Open vSwitch's format (<c>tcp:…</c>); null if there is none.</param>
 public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBridge, ImmutableArray<IpAddress> Vteps, string? Controller)
 {
     public override string ToString() => $"{Network} {LinuxBridge} {Controller ?? "-"} {string.Join(',', Vteps)}";
 
-    /// <summary>Null if somebody has changed it.</summary>
+    /// <summary>Null if the text has been modified and is no longer valid.</summary>
     public static LinenRequirement? Parse(string text) =>
         text.Split(' ') is [var network, var bridge, var controller, var vteps]
         && NetworkName.TryParse(network, null, out var name) && InterfaceName.TryParse(bridge, null, out var link)
@@ -29,12 +29,12 @@ public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBr
 }
 
 /// <summary>
-/// Open vSwitch bridges that join the pods of Linux bridges across nodes, as the plugin Linen makes them: each has a VXLAN port to every other node
-/// and forwards by learned addresses.
+/// Open vSwitch bridges that connect pods on Linux bridges across nodes, as in the Linen plugin: each has a VXLAN port to every other node and forwards by
+/// MAC learning.
 /// </summary>
 /// <remarks>
-/// Each node reaches each other one directly, so nothing needs to pass from tunnel to tunnel. The tunnels are protected ports, between which Open
-/// vSwitch forwards nothing: there is no loop, and no need of a spanning tree. Lives on the event loop.
+/// The nodes form a full mesh, so no packet needs to pass from tunnel to tunnel. The tunnels are protected ports, between which Open vSwitch does not
+/// forward, so there is no loop and no need for a spanning tree. Lives on the event loop.
 /// </remarks>
 /// <param name="database">Null while Open vSwitch does not answer.</param>
 public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string datapathType)
@@ -42,24 +42,24 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     /// <summary>CONTAINER/IFNAME follows; the value is a <see cref="LinenRequirement"/>.</summary>
     private const string NeedKey = "fabric.cni.dev/linen/";
 
-    /// <summary>On bridges and ports that were made here.</summary>
+    /// <summary>Marks the bridges and ports that this class created.</summary>
     private const string MadeKey = "fabric.cni.dev/linen-made";
 
-    /// <summary>The controller that was set here.</summary>
+    /// <summary>Records the controller that this class set.</summary>
     private const string ControllerKey = "fabric.cni.dev/linen-controller";
 
     private static readonly ImmutableSortedDictionary<string, string> s_made = ImmutableSortedDictionary<string, string>.Empty.Add(MadeKey, "true");
 
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>Who needs the bridges now, as Open vSwitch's database has it.</summary>
+    /// <summary>The attachments that currently need the bridges, according to OVSDB.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
     public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> Needs() => NeedsOf(Database().View.Bridges.Values);
 
-    /// <summary>Notes what the pod needs, and makes what is missing. Open vSwitch has carried it out when this completes.</summary>
+    /// <summary>Records the pod's requirements, and creates any missing bridge and ports. Completes when Open vSwitch has applied the change.</summary>
     /// <param name="members">The other nodes of the cluster.</param>
-    /// <exception cref="SwitchException">Open vSwitch has declined or does not answer.</exception>
-    /// <exception cref="NetlinkException">The kernel has declined to join the bridges.</exception>
+    /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
+    /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
     public Task JoinAsync(string bridge, AttachmentId attachment, LinenRequirement need, ImmutableArray<IpAddress> members,
         CancellationToken cancellationToken) => InTurnAsync($"join bridge {bridge}", async db =>
         {
@@ -74,8 +74,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             await EnsureAsync(db, bridge, members, cancellationToken);
         }, cancellationToken);
 
-    /// <summary>Forgets the pod; with the last one of a bridge, takes away what was made for them.</summary>
-    /// <exception cref="SwitchException">Open vSwitch has declined or does not answer.</exception>
+    /// <summary>Removes the pod's record. With a bridge's last pod, also removes everything that was created for its pods.</summary>
+    /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
     public Task LeaveAsync(AttachmentId attachment, CancellationToken cancellationToken) => InTurnAsync($"forget {attachment}", async db =>
     {
         foreach (var row in db.View.Bridges.Values.Where(b => b.ExternalIds.ContainsKey(NeedKey + attachment)))
@@ -94,14 +94,14 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             await db.RemovePortsAsync(row.Name, [.. Made(db.View, row.Name).Select(p => p.Name)], cancellationToken);
             if (row.ExternalIds.ContainsKey(ControllerKey))
                 await SetControllerAsync(db, row.Name, null, cancellationToken);
-            // Last, so that a DEL that was interrupted is repeated as a whole.
+            // Do this last, so that an interrupted DEL is repeated in full.
             await ChangeAsync(db, row.Name, [Without(NeedKey + attachment)], cancellationToken);
         }
     }, cancellationToken);
 
-    /// <summary>Brings every bridge to what its pods and the cluster need now.</summary>
-    /// <exception cref="SwitchException">Open vSwitch has declined or does not answer.</exception>
-    /// <exception cref="NetlinkException">The kernel has declined to join the bridges.</exception>
+    /// <summary>Reconciles every bridge with the current requirements of its pods and the cluster.</summary>
+    /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
+    /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
     public Task RepairAsync(ImmutableArray<IpAddress> members, CancellationToken cancellationToken) => InTurnAsync("repair Linen's bridges", async db =>
     {
         foreach (var bridge in Needs().Select(n => n.Bridge).Distinct().ToArray())
@@ -109,8 +109,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     }, cancellationToken);
 
     /// <summary>
-    /// Lets the tunnels that the plugin Linen itself has made on this machine live beside Fabric's: they took every packet of their peers, whatever its
-    /// VNI, although they send and expect VNI 0 only. They become protected ports, and the spanning tree ends, which would cut some of them off.
+    /// Lets tunnels created by the original Linen plugin coexist with Fabric's. They accept packets with any VNI from their peers, although they only use
+    /// VNI 0, so they are restricted to it. They also become protected ports, and spanning tree is disabled because it would block some of them.
     /// </summary>
     public static async Task TakeOverAsync(OpenVSwitchDatabase db, CancellationToken cancellationToken)
     {
@@ -158,7 +158,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         ImmutableArray<PortSpec> missing = [.. remotes.Where(r => !there[r.ToString()].Any()).Select(TunnelTo)];
         if (!missing.IsEmpty)
         {
-            // Linen's own bridges have a spanning tree. It blocks one tunnel of three, and no other node would forward in its place.
+            // Linen's own bridges run spanning tree. It would block one of three tunnels, and no other node would forward that traffic.
             await db.WaitAppliedAsync(await db.CommitAsync(
                 OpenVSwitchTransactions.AddPorts(bridge, missing).With(WithoutSpanningTree(row.Uuid)), cancellationToken), cancellationToken);
         }
@@ -171,7 +171,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     private static PortSpec TunnelTo(IpAddress remote) => new(NameOf(remote))
     {
         Type = "vxlan",
-        // VNI 0 is what Linen's nodes send. Fabric's own tunnels use others, so both share the UDP port.
+        // Linen's nodes send VNI 0. Fabric's own tunnels use other VNIs, so both can share the UDP port.
         Options = ImmutableSortedDictionary<string, string>.Empty.Add("remote_ip", remote.ToString()).Add("key", "0"),
         IsProtected = true,
         PortExternalIds = s_made,
@@ -179,7 +179,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
 
     private static string OriginalName(string remote) => "vxif" + remote.Replace('.', '_');
 
-    /// <summary>Linen's own name where that fits into an interface's 15 characters.</summary>
+    /// <summary>Uses Linen's own name if it fits the 15-character limit of interface names.</summary>
     private static string NameOf(IpAddress remote) => OriginalName(remote.ToString()) is { Length: <= 15 } name && !remote.IsV6
         ? name : "vxif" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(remote.ToString())))[..11];
 
@@ -215,14 +215,14 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         return netlink.FindLink(bridge) is { MasterIndex: not 0 };
     }
 
-    /// <summary>Makes the Open vSwitch bridge a port of the Linux bridge, or takes it out of any.</summary>
+    /// <summary>Attaches the Open vSwitch bridge to the Linux bridge as a port, or detaches it.</summary>
     private static void Join(string bridge, string? linuxBridge)
     {
         using var netlink = RouteNetlink.Open();
         if (netlink.FindLink(bridge) is not { } port)
             return;
         var master = linuxBridge is null ? 0 : netlink.FindLink(linuxBridge) is { Kind: "bridge" } found ? found.Index : -1;
-        // Whoever made the bridge may need its interface when it is no longer joined.
+        // Leave the interface up when detaching it: the bridge's creator may still need it.
         if (master >= 0 && (port.MasterIndex != master || master > 0 && !port.IsUp))
             netlink.ChangeLink(port.Index, new LinkChange { MasterIndex = master, Up = master > 0 ? true : null });
     }

@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What a configuration of the plugin Linen asks for. Its keys are below <c>runtimeConfig.ovs</c>, or beside <c>type</c>.</summary>
+/// <summary>A configuration of the Linen plugin. Its keys are under <c>runtimeConfig.ovs</c>, or next to <c>type</c>.</summary>
 /// <param name="OvsBridge">The Open vSwitch bridge that connects the nodes.</param>
-/// <param name="LinuxBridge">The bridge that the pods are on; the plugin <c>bridge</c>, earlier in the list, has made it.</param>
-/// <param name="Controller">Where Open vSwitch finds an OpenFlow controller; null: there is none.</param>
+/// <param name="LinuxBridge">The pods' bridge, created by the <c>bridge</c> plugin earlier in the plugin chain.</param>
+/// <param name="Controller">The address of an OpenFlow controller for Open vSwitch; null if there is none.</param>
 public sealed record LinenConfiguration(
     InterfaceName OvsBridge, InterfaceName LinuxBridge, ImmutableArray<IpAddress> Vteps, string? Controller)
 {
@@ -17,7 +17,7 @@ public sealed record LinenConfiguration(
 
     private const string Nested = "runtimeConfig.ovs.";
 
-    /// <param name="own">Fabric's own bridge, which no other plugin may have.</param>
+    /// <param name="own">Fabric's own bridge, which no other plugin may use.</param>
     public static (LinenConfiguration? Configuration, CniError? Error) Read(CniRequest request, string own)
     {
         using var document = JsonDocument.Parse(request.Configuration.Raw);

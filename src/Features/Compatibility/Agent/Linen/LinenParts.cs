@@ -8,7 +8,7 @@ namespace Fabric.Compatibility.Agent;
 
 internal static class LinenParts
 {
-    /// <summary>Pods of the plugin Linen, whose bridges are joined across nodes.</summary>
+    /// <summary>Adds support for the Linen plugin, which connects pods' bridges across nodes.</summary>
     public static IServiceCollection AddLinen(this IServiceCollection services) => services.AddPart(s =>
     {
         var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());

@@ -14,7 +14,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>
-/// Answers calls for the plugin Linen, which follows the plugin <c>bridge</c> in a list and connects its pods across nodes. Lives on the event loop.
+/// Handles CNI calls for the Linen plugin, which is chained after the <c>bridge</c> plugin and connects its pods across nodes. Lives on the event loop.
 /// </summary>
 /// <param name="ownBridge">Fabric's own bridge.</param>
 public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, AgentLog log, TimeProvider time) : IAgentPart, IChainedPlugin
@@ -22,7 +22,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     /// <summary>Open vSwitch answers within milliseconds unless it is not running.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
 
-    /// <summary>How soon the bridges are joined again after somebody has taken them apart.</summary>
+    /// <summary>How soon the bridges are reconnected after an external change has disconnected them.</summary>
     private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(5);
 
     private readonly AsyncSignal _wake = new();
@@ -54,7 +54,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
         return CniReply.Failed(error, request.Configuration.CniVersion);
     }
 
-    /// <summary>Follows the cluster's members and repairs what others change, until cancelled.</summary>
+    /// <summary>Tracks the cluster's members and repairs external changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var members = ImmutableArray<IpAddress>.Empty;
@@ -78,7 +78,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
                 }
                 catch (Exception e) when (e is SwitchException or NetlinkException)
                 {
-                    // Open vSwitch's absence is reported elsewhere.
+                    // An Open vSwitch outage is reported elsewhere.
                     if (e is not SwitchException { IsTransient: true } && told != e.Message)
                         log.Warn($"the bridges of the plugin linen: {told = e.Message}");
                 }

@@ -7,38 +7,38 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Follows NetworkChaining objects and the pods that they lead through. Used on one loop.</summary>
+/// <summary>Watches NetworkChaining objects and the pods in their chains. Used on one loop.</summary>
 /// <remarks>
-/// A cluster without such objects costs one watch. The first chain costs two more, and each label selector of a chain one. Nothing is reported: a
-/// cluster that never had the plugin lacks the kinds, and an API that does not answer is reported by those who follow more.
+/// A cluster without such objects needs one watch. The first chain adds two, and each label selector of a chain adds one. Errors are not reported: a
+/// cluster that never had the plugin lacks the CRDs, and other watchers report an unreachable API server.
 /// </remarks>
 public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
 {
-    /// <summary>Where a pod's further interfaces are noted (docs/reference/compatibility.md).</summary>
+    /// <summary>The annotations that list a pod's secondary interfaces (docs/reference/compatibility.md).</summary>
     private static readonly string[] s_notes = ["k8s.plugin.opnfv.org/ovnInterfaces", "ovnIfaceList"];
 
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _chains = Objects(api, "NetworkChaining", time);
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject>[] _networks = [Objects(api, "Network", time), Objects(api, "ProviderNetwork", time)];
     private readonly Dictionary<ObjectQuery, (Informer<PodObject, PodSeen> Pods, CancellationTokenSource End, Task Run)> _pods = [];
 
-    /// <summary>Raised after each change of what <see cref="Look"/> gives.</summary>
+    /// <summary>Raised whenever the result of <see cref="Look"/> changes.</summary>
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>All chains, each with its plan, or why there is none; null until everything that they name has been read.</summary>
+    /// <summary>All chains, each with its plan or an error; null until all objects that they refer to have been read.</summary>
     public ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)>? Look() =>
         _chains.HasSynced && (_chains.Objects.IsEmpty || _networks.All(n => n.HasSynced))
             && Wanted().All(q => _pods.TryGetValue(q, out var pods) && pods.Pods.HasSynced)
             ? [.. _chains.Objects.Values.Where(o => o.Metadata.DeletionTimestamp is null).Select(Planned)]
             : null;
 
-    /// <summary>Follows them until cancelled.</summary>
+    /// <summary>Runs the watches until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => Task.WhenAll(
     [
         _chains.RunAsync(cancellationToken), FollowNetworksAsync(cancellationToken), FollowPodsAsync(cancellationToken),
         .. _networks.Select(n => n.Changed.SubscribeAsync(Changed.Raise, cancellationToken)),
     ]);
 
-    /// <summary>Every agent is here, and most clusters have no chain.</summary>
+    /// <summary>Watches networks only once a chain exists, because every agent runs this and most clusters have no chain.</summary>
     private async Task FollowNetworksAsync(CancellationToken cancellationToken)
     {
         await _chains.Changed.UntilAsync(() => !_chains.Objects.IsEmpty, cancellationToken);
@@ -82,7 +82,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            // A cancelled informer ends like this.
+            // This is the normal exit of a cancelled informer.
         }
         following.End.Dispose();
     }
@@ -144,7 +144,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
     private static Informer<Ovn4nfvObject, Ovn4nfvObject> Objects(IKubernetesApi api, string kind, TimeProvider time) => new(
         api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true, MayBeAbsent = true };
 
-    /// <param name="Pod">Null while it does not run, or has no interfaces that are noted.</param>
+    /// <param name="Pod">Null while the pod is not running.</param>
     private sealed record PodSeen(DateTimeOffset? Since, ChainPod? Pod)
     {
         public static PodSeen Of(PodObject pod)
@@ -156,7 +156,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
                 isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(note)) : null);
         }
 
-        /// <summary>Anybody who may change the pod could have written the note, so what can't be read is left out.</summary>
+        /// <summary>Any user who can edit the pod could have written the annotation, so invalid entries are skipped.</summary>
         private static ImmutableArray<ChainInterface> Interfaces(string? note)
         {
             try

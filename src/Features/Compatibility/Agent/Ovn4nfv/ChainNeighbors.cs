@@ -12,16 +12,16 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Deletes the neighbor entries of this node's pods that a change of chains has made wrong.</summary>
+/// <summary>Deletes the neighbor entries in this node's pods that a chain change has made stale.</summary>
 /// <remarks>
-/// A pod's address resolves to its own MAC while a chain leads through it, and to the virtual router's otherwise. A kernel uses the old entry for up to
-/// a minute. Entries are deleted only once the flows give the new answer, because a pod asks again at once. Lives on the event loop.
+/// A pod's address resolves to its own MAC while the pod is in a chain, and to the virtual router's MAC otherwise. The kernel uses a stale entry for up to
+/// a minute. Entries are deleted only after the flows return the new MAC, because a pod resolves the address again immediately. Lives on the event loop.
 /// </remarks>
 internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, AgentLog log) : IAgentPart
 {
     private readonly AsyncSignal _wake = new();
 
-    /// <summary>The next hops of each network as the flows have them; only networks that have any.</summary>
+    /// <summary>The next hops that are programmed in the flows, for each network that has any.</summary>
     private Dictionary<NetworkName, ImmutableArray<NetworkTransit>> _programmed = [];
 
     private readonly Dictionary<NetworkName, HashSet<IpAddress>> _changed = [];
@@ -51,7 +51,7 @@ internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, Agent
         }
     }
 
-    /// <returns>What went wrong, or null.</returns>
+    /// <returns>The error, or null.</returns>
     private static string? Delete(SandboxRef sandbox, InterfaceName device, HashSet<IpAddress> addresses)
     {
         using var pod = LinuxSandbox.Find(sandbox);

@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Tells NetworkChaining objects what became of them. No virtual network comes from them.</summary>
-/// <remarks>An instance serves one term of the singletons' holder, on one loop. Each node does its own part in the chains.</remarks>
+/// <summary>Writes the status of NetworkChaining objects. They do not create virtual networks.</summary>
+/// <remarks>An instance runs on one loop, for one term of the node that runs the singletons. Each node programs its own part of the chains.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
-/// <param name="report">Receives a sentence about a failure, once for as long as it lasts.</param>
+/// <param name="report">Receives one message for each failure, however long it lasts.</param>
 public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report) : INetworkObjects
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(5);
@@ -44,7 +44,7 @@ public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName 
             var isDone = true;
             foreach (var (stored, _, _, fault) in _chains.Look() ?? [])
             {
-                // Nothing is left to be done for a deleted chain: each node sees that it is gone.
+                // A deleted chain needs no finalizer: each node observes the deletion.
                 isDone &= await _writer.TryWriteAsync(stored, new NetworkAnswer(IsKept: false, new NetworkReport(
                     stored.Metadata.Generation ?? 0, null, [], 0, IsReady: fault is null, fault is null ? "Created" : "Invalid", fault ?? "")),
                         cancellationToken);

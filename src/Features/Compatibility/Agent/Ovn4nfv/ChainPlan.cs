@@ -3,24 +3,21 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>
-/// A chain with the pods that it leads through now. It says whose packets each of them passes on, and by which routes. Chains are for IPv4, as those of
-/// Nodus are.
-/// </summary>
+/// <summary>A chain resolved to its current pods. It defines whose packets each pod forwards, and by which routes. Chains are IPv4 only, as in Nodus.</summary>
 /// <param name="Name">The object, as NAMESPACE/NAME.</param>
-/// <param name="Networks">From left to right: those left of the first pod, then the one between each two pods, then those right of the last one.</param>
+/// <param name="Networks">From left to right: the networks before the first pod, the one between each pair of pods, and those after the last pod.</param>
 /// <param name="Hops">The pods, one fewer than there are elements of <paramref name="Networks"/>.</param>
-/// <param name="Outside">The machine on the right that leads on to everywhere else; null if there is none.</param>
+/// <param name="Outside">The gateway at the right end for all other destinations; null if there is none.</param>
 public sealed record ChainPlan(
     string Name, ImmutableArray<ImmutableArray<ChainNetwork>> Networks, ImmutableArray<ChainPod> Hops, IpAddress? Outside)
 {
     private static readonly Cidr s_everything = new(IpAddress.V4(0), 0);
 
     /// <param name="name">The object, as NAMESPACE/NAME.</param>
-    /// <param name="networkOf">Finds a network by what the chain calls it; null if there is none.</param>
-    /// <param name="networkAt">Finds a network by addresses that are its own; null if there is none.</param>
-    /// <param name="podsOf">The running pods that a label selector means, the oldest first.</param>
-    /// <exception cref="FormatException">Something that the chain names is not there; the message names the field and the value.</exception>
+    /// <param name="networkOf">Finds a network by its name or label in the chain; null if there is none.</param>
+    /// <param name="networkAt">Finds a network by its subnet; null if there is none.</param>
+    /// <param name="podsOf">The running pods that match a label selector, oldest first.</param>
+    /// <exception cref="FormatException">The chain refers to an object that does not exist; the message names the field and the value.</exception>
     public static ChainPlan Of(
         string name, NetworkChain chain, Func<string, ChainNetwork?> networkOf, Func<Cidr, ChainNetwork?> networkAt,
         Func<string, IReadOnlyList<ChainPod>> podsOf)
@@ -31,7 +28,7 @@ public sealed record ChainPlan(
         [
             End(chain.Head, chain.Left), .. chain.Between.Select(b => ImmutableArray.Create(Named(b))), End(chain.Tail, chain.Right),
         ];
-        // While a deployment replaces its pod there are two.
+        // There are two pods while a Deployment replaces its pod.
         ImmutableArray<ChainPod> hops =
         [
             .. chain.Hops.Select(h => podsOf(h) is [var pod, ..] ? pod
@@ -55,12 +52,12 @@ public sealed record ChainPlan(
             .. ends.Where(e => e.HasNetwork).Select(AtEnd),
         ];
 
-        // ovn4nfv goes by the subnet and does not read the name. Its own demo has the names of both ends the wrong way round.
+        // ovn4nfv matches by subnet and ignores the name. Its own demo has the names of the two ends swapped.
         ChainNetwork AtEnd(ChainEnd end)
         {
             var named = end.Network is { } called ? networkOf(called.Value) : null;
             var there = end.Subnet is not { } subnet || named?.Subnet.Overlaps(subnet) == true ? named : networkAt(subnet);
-            // Networks of Fabric's own kind are not known here.
+            // Networks defined by Fabric's own CRD are not known here.
             if (there is null && named is null && end is { Network: { } own, Subnet: { } addresses })
                 there = new ChainNetwork(own, addresses);
             if (there is null)
@@ -73,7 +70,7 @@ public sealed record ChainPlan(
         }
     }
 
-    /// <summary>The pods that pass on packets of others, for each network where they do.</summary>
+    /// <summary>The pods that forward other pods' packets, for each network on which they do so.</summary>
     public IEnumerable<(NetworkName Network, NetworkTransit Transit)> Transits()
     {
         for (var i = 0; i < Hops.Length; i++)
@@ -89,7 +86,7 @@ public sealed record ChainPlan(
         }
     }
 
-    /// <summary>The routes of a pod that the chain leads through, by the network that they lead out to.</summary>
+    /// <summary>The routes of a pod in the chain, grouped by outgoing network.</summary>
     public ILookup<NetworkName, PodRoute> RoutesOf(int hop)
     {
         var routes = new List<(NetworkName Network, PodRoute Route)>();
@@ -111,8 +108,8 @@ public sealed record ChainPlan(
             (Networks[between][0].Name, new PodRoute(destination, Hops[next].On(Networks[between][0])!.Address));
     }
 
-    /// <summary>The routes by which a pod at an end uses the chain.</summary>
-    /// <param name="network">The network that the pod is on; the chain has an end there.</param>
+    /// <summary>The routes that send an end pod's traffic into the chain.</summary>
+    /// <param name="network">The pod's network, which is at one end of the chain.</param>
     public ImmutableArray<PodRoute> RoutesInto(ChainNetwork network, bool isLeft)
     {
         var first = Hops[isLeft ? 0 : ^1].On(network)!.Address;
@@ -128,8 +125,8 @@ public sealed record ChainPlan(
 /// <summary>A network of a chain, with its IPv4 addresses.</summary>
 public sealed record ChainNetwork(NetworkName Name, Cidr Subnet);
 
-/// <summary>A pod that a chain leads through, as the API has it.</summary>
-/// <param name="Interfaces">Its further interfaces.</param>
+/// <summary>A pod in a chain, as read from the API server.</summary>
+/// <param name="Interfaces">Its secondary interfaces.</param>
 public sealed record ChainPod(string Namespace, string Name, string Uid, NodeName Node, ImmutableArray<ChainInterface> Interfaces)
 {
     /// <summary>Its interface on the network; null if it has none.</summary>

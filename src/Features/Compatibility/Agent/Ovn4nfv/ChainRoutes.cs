@@ -8,20 +8,20 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Sets in running pods what chains ask of them: IPv4 routes, and forwarding. A few netlink calls, which block for well under a millisecond.</summary>
-/// <remarks>Fabric's own routes have a protocol number of their own, so they are found again, and those of others stay.</remarks>
-/// <param name="sysctl">Writable, under <c>net/</c> at least.</param>
+/// <summary>Configures IPv4 routes and forwarding for chains in running pods. Its few netlink calls block for well under a millisecond.</summary>
+/// <remarks>Fabric's routes have their own protocol number, so they can be identified later and other routes are left alone.</remarks>
+/// <param name="sysctl">Must be writable, at least under <c>net/</c>.</param>
 public sealed class ChainRoutes(Sysctl sysctl)
 {
-    /// <summary>Free for private use, as all from 5 to 255 that rtnetlink.h does not name.</summary>
+    /// <summary>Free for private use, like all numbers from 5 to 255 that rtnetlink.h does not define.</summary>
     private const byte Protocol = 0xFA;
 
     private static readonly Cidr[] s_halves = [new(IpAddress.V4(0), 1), new(IpAddress.V4(0x8000_0000), 1)];
 
-    /// <summary>Brings a pod to the given form.</summary>
+    /// <summary>Applies the given configuration to a pod.</summary>
     /// <param name="interfaces">All of the pod's interfaces that a chain has ever used.</param>
-    /// <param name="alwaysReached">What the pod reaches by its first default route, even if a chain leads to everywhere else.</param>
-    /// <returns>What is wrong; null if all is set.</returns>
+    /// <param name="alwaysReached">Destinations that keep using the pod's original default route, even if a chain takes all other traffic.</param>
+    /// <returns>The error; null on success.</returns>
     public string? Set(SandboxRef sandbox, ImmutableSortedDictionary<InterfaceName, ChainUse> interfaces, ImmutableArray<Cidr> alwaysReached)
     {
         using var pod = LinuxSandbox.Find(sandbox);
@@ -37,7 +37,7 @@ public sealed class ChainRoutes(Sysctl sysctl)
             {
                 foreach (var (name, use) in there)
                 {
-                    // What an interface has that nobody has changed.
+                    // The default value for an unmodified interface.
                     var usual = sysctl.Read("net/ipv4/conf/default/forwarding");
                     sysctl.Set($"net/ipv4/conf/{name}/forwarding", use.Forwards ? "1" : usual);
                 }
@@ -63,14 +63,14 @@ public sealed class ChainRoutes(Sysctl sysctl)
         }
         foreach (var gone in all.Where(r => r.Protocol == Protocol && !wanted.Exists(w => IsSame(w, r))))
             inside.DeleteRoute(gone);
-        // A route that the pod has for the same destination is its own, and stays.
+        // If the pod has its own route to the same destination, keep it.
         foreach (var missing in wanted.Where(w => !all.Any(r => r.Destination.Equals(w.Destination) && (r.Protocol != Protocol || IsSame(w, r)))))
             inside.ReplaceRoute(missing);
     }
 
     private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Gateway, b.Gateway) && a.LinkIndex == b.LinkIndex;
 
-    /// <summary>A route to everywhere becomes two to a half each, which win over the pod's default route and leave it there.</summary>
+    /// <summary>Splits a default route into two /1 routes, which override the pod's default route without replacing it.</summary>
     private static IEnumerable<Route> RoutesOf(PodRoute route, int link) =>
         (route.Destination.PrefixLength == 0 ? s_halves : [route.Destination]).Select(to => new Route
         {

@@ -5,12 +5,12 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What a NetworkChaining object asks for: traffic between the networks at its ends passes through pods, one after the other.</summary>
-/// <param name="Namespace">The namespace of the pods that the chain leads through.</param>
+/// <summary>The spec of a NetworkChaining object: traffic between the networks at its ends passes through a sequence of pods.</summary>
+/// <param name="Namespace">The namespace of the chain's pods.</param>
 /// <param name="Hops">Their label selectors, from left to right.</param>
-/// <param name="Between">The networks between each two of them, as the object names them.</param>
-/// <param name="Head">The network left of the first pod, which has pods alone; null if <paramref name="Left"/> names all there are.</param>
-/// <param name="Tail">Likewise, right of the last pod.</param>
+/// <param name="Between">The network between each pair of pods, as named in the object.</param>
+/// <param name="Head">The pod-only network before the first pod; null if <paramref name="Left"/> lists all networks at that end.</param>
+/// <param name="Tail">Likewise, after the last pod.</param>
 public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops, ImmutableArray<string> Between, string? Head, string? Tail,
     ImmutableArray<ChainEnd> Left, ImmutableArray<ChainEnd> Right)
 {
@@ -51,7 +51,7 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
     private static bool IsNetwork(string part) =>
         part.StartsWith("net=", StringComparison.Ordinal) || part.Length > 0 && !part.Contains('=', StringComparison.Ordinal);
 
-    /// <summary>Whether the API takes it as a label selector.</summary>
+    /// <summary>Whether the API server accepts the text as a label selector.</summary>
     private static bool IsLabel(string part) => part.Split('=') is [{ Length: > 0 }, { Length: > 0 }]
         && part.All(c => char.IsAsciiLetterOrDigit(c) || "=-_./".Contains(c, StringComparison.Ordinal));
 
@@ -83,16 +83,16 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
     }
 }
 
-/// <summary>What is at one end of a chain: a network, pods that use the chain, or both.</summary>
-/// <param name="Path">Where the object says it.</param>
-/// <param name="Network">What the object calls the network; null: nothing.</param>
-/// <param name="Subnet">The network's addresses, which decide where they and the name differ; null: not said.</param>
-/// <param name="Gateway">A machine there that leads on; null if nothing is said of one.</param>
-/// <param name="Pods">Which pods send into the chain; null: none.</param>
-/// <param name="Namespaces">Which namespaces these are in; null: any.</param>
+/// <summary>One end of a chain: a network, pods that use the chain, or both.</summary>
+/// <param name="Path">The field path in the object.</param>
+/// <param name="Network">The network's name in the object; null if unset.</param>
+/// <param name="Subnet">The network's subnet, which takes precedence over the name; null if unset.</param>
+/// <param name="Gateway">A gateway on that network; null if unset.</param>
+/// <param name="Pods">Selects the pods that send traffic into the chain; null selects none.</param>
+/// <param name="Namespaces">Selects the namespaces of those pods; null selects all.</param>
 public sealed record ChainEnd(
     string Path, NetworkName? Network, Cidr? Subnet, IpAddress? Gateway, ObjectSelector? Pods, ObjectSelector? Namespaces)
 {
-    /// <summary>Whether there is a network; else this is about pods only.</summary>
+    /// <summary>Whether this end names a network; otherwise it only selects pods.</summary>
     public bool HasNetwork => Network is not null || Subnet is not null;
 }

@@ -12,17 +12,15 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>
-/// This node's part in the chains that NetworkChaining objects ask for: which pods pass on packets on its networks, and the routes of its own pods.
-/// </summary>
+/// <summary>This node's part of the NetworkChaining chains: which pods forward packets on its networks, and the routes of its own pods.</summary>
 /// <remarks>
-/// Lives on the event loop. The journal has what is set, so a node that starts without the API forwards as before. Whoever may annotate a pod could claim
-/// another's address for it. So this node believes what the API says of its own pods only if its journal says the same.
+/// Lives on the event loop. The configuration is journalled, so a node that starts without the API server forwards as before. A user who can annotate a pod
+/// could claim another pod's address for it. So this node trusts the API server's data about its own pods only if the journal agrees.
 /// </remarks>
 public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName node, NodeFold fold, IEntityHost host, ChainRoutes routes,
     Func<CniSettings> settings, TimeProvider time, AgentLog log) : IAgentPart
 {
-    /// <summary>How soon a route that somebody has taken away is there again.</summary>
+    /// <summary>How soon a deleted route is restored.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
@@ -36,7 +34,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     private readonly Dictionary<AttachmentId, string> _troubles = [];
     private string? _fault;
 
-    /// <summary>Follows the objects until cancelled.</summary>
+    /// <summary>Watches the objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var (networks, ports) = (fold.State.Networks, fold.State.Ports);
@@ -65,7 +63,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
             {
                 await _wake.WaitAsync(LookEvery, time, ended);
                 (networks, ports) = (fold.State.Networks, fold.State.Ports);
-                // Without the API everything stays as it is.
+                // Keep the current state while the API server is unavailable.
                 if (_chains.Look() is { } chains && (_namespaces.HasSynced || !chains.Any(HasUsers)))
                     await TellAsync(chains, ended);
                 await SetRoutesAsync(ended);
@@ -73,7 +71,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         }
     }
 
-    /// <summary>Few clusters have chains that choose pods by the labels of their namespaces. All others are spared the watch.</summary>
+    /// <summary>Watches namespaces only once a chain selects pods by namespace labels, which few clusters do.</summary>
     private async Task FollowNamespacesAsync(CancellationToken cancellationToken)
     {
         await _chains.Changed.UntilAsync(() => _chains.Look()?.Any(HasUsers) == true, cancellationToken);
@@ -159,12 +157,12 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
             && on.Network == network && (pod.Namespace, pod.Name) == (ns, name))
         .Select(p => p.Key);
 
-    /// <summary>The port of this node that is just what the API says of the pod.</summary>
+    /// <summary>The local port that exactly matches the API server's data about the pod.</summary>
     private PortState? PortOf(NetworkName network, NetworkTransit transit) => fold.State.Ports.Values.FirstOrDefault(
         p => p is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } on } } && on.Network == network && pod.ToString() == transit.Pod
             && p.Request.Mac == transit.Mac && p.Addresses.Any(a => a.Address == transit.Address));
 
-    /// <summary>Says it if a pod of this node has the address, but on another network than the chain's; else null.</summary>
+    /// <summary>A message if a local pod has the address on a different network than the chain's; otherwise null.</summary>
     private string? Misplaced(NetworkName network, NetworkTransit transit) => fold.State.Ports.Values.FirstOrDefault(
         p => p is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } on } } && on.Network != network && pod.ToString() == transit.Pod
             && p.Request.Mac == transit.Mac && p.Addresses.Any(a => a.Address == transit.Address)) is { Request.Virtual: { } there }
@@ -196,7 +194,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         }
         catch (KubernetesException e)
         {
-            // The other chains don't wait for this.
+            // Do not let this failure block the other chains.
             if (_fault != e.Message)
                 log.Warn($"{message}; the status of NetworkChaining {ObjectKey.Of(stored)} can't be written: {_fault = e.Message}");
         }

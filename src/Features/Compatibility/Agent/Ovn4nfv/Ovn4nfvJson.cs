@@ -3,7 +3,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>How ovn4nfv's objects are read and written: as <see cref="IApiObject"/>s are.</summary>
+/// <summary>Serializes ovn4nfv's objects with the same options as other <see cref="IApiObject"/>s.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

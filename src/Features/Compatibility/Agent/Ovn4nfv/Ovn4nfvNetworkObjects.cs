@@ -6,8 +6,8 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>The objects of one kind of ovn4nfv, each of which asks for a virtual network.</summary>
-/// <remarks>Objects that can't be read must not hold up those of other kinds, so until they can be there are none.</remarks>
+/// <summary>The objects of one ovn4nfv kind, each of which defines a virtual network.</summary>
+/// <remarks>A kind that can't be read must not block other kinds, so it counts as empty until it can be read.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
 public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report)
     : FollowedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, time, report, mayLackKind: true)

@@ -5,14 +5,14 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>An object by which users of ovn4nfv and Nodus ask for a network. All of their kinds are read in this form.</summary>
+/// <summary>An ovn4nfv or Nodus object that defines a network. All of their kinds are read into this type.</summary>
 public sealed record Ovn4nfvObject(ObjectMeta Metadata, Ovn4nfvSpec? Spec = null, Ovn4nfvStatus? Status = null) : IApiObject;
 
 /// <param name="CniType">Which plugin the object is for.</param>
-/// <param name="Ipv4Subnets">Only the first one counts, as there.</param>
+/// <param name="Ipv4Subnets">Only the first is used, as in ovn4nfv.</param>
 /// <param name="Ipv6Subnets">Likewise.</param>
-/// <param name="Config">ONAP's kind: JSON as text, with name, subnet and gateway.</param>
-/// <param name="Name">ONAP's kind without a config; so are subnet and gateway.</param>
+/// <param name="Config">For ONAP's kind: a JSON string with name, subnet and gateway.</param>
+/// <param name="Name">For ONAP's kind without a config, like subnet and gateway.</param>
 /// <param name="ProviderNetType">VLAN or DIRECT; see <see cref="ProviderInterface"/>.</param>
 /// <param name="ChainType">Routing; see <see cref="NetworkChain"/>.</param>
 public sealed record Ovn4nfvSpec(
@@ -29,11 +29,11 @@ public sealed record Ovn4nfvVlan(string? VlanId = null, string? ProviderInterfac
 public sealed record Ovn4nfvDirect(string? ProviderInterfaceName = null, string? DirectNodeSelector = null, ImmutableArray<string>? NodeLabelList = null);
 
 /// <param name="Gateway">With or without a prefix length; null: the first address.</param>
-/// <param name="ExcludeIps">Addresses and ranges with blanks between them: <c>172.16.33.2 172.16.33.5..172.16.33.10</c>.</param>
+/// <param name="ExcludeIps">Addresses and ranges, separated by spaces: <c>172.16.33.2 172.16.33.5..172.16.33.10</c>.</param>
 public sealed record Ovn4nfvSubnet(string? Subnet = null, string? Gateway = null, string? ExcludeIps = null);
 
-/// <param name="NetworkChain">Label selectors of pods and names of networks, in turn, with commas between them.</param>
-/// <param name="Left">What Nodus reads; OPNFV's plugin has <paramref name="LeftNetwork"/>.</param>
+/// <param name="NetworkChain">Alternating pod label selectors and network names, separated by commas.</param>
+/// <param name="Left">The field that Nodus reads; OPNFV's plugin uses <paramref name="LeftNetwork"/>.</param>
 public sealed record Ovn4nfvRouting(string? NetworkChain = null, string? Namespace = null,
     ImmutableArray<Ovn4nfvChainEnd>? Left = null, ImmutableArray<Ovn4nfvChainEnd>? Right = null,
     ImmutableArray<Ovn4nfvChainEnd>? LeftNetwork = null, ImmutableArray<Ovn4nfvChainEnd>? RightNetwork = null);
@@ -45,9 +45,9 @@ public sealed record Ovn4nfvChainEnd(string? NetworkName = null, string? Gateway
 public sealed record Ovn4nfvStatus(string? State = null);
 
 /// <summary>One of the plugin's kinds, and what Fabric does with its objects.</summary>
-/// <param name="Finalizer">The plugin's own, so that objects which it has left behind can be deleted.</param>
+/// <param name="Finalizer">The plugin's own finalizer, so that objects left behind by the plugin can be deleted.</param>
 /// <param name="IsNetwork">Whether each object becomes a virtual network.</param>
-/// <param name="Caveat">What Fabric does not do for such an object; null if nothing is missing.</param>
+/// <param name="Caveat">Fabric's limitation for such an object; null if there is none.</param>
 /// <param name="IsRouted">Whether the plugin's router joins the networks of all such objects.</param>
 public sealed record Ovn4nfvKind(
     ResourceKind<Ovn4nfvObject> Resource, string Finalizer, bool IsNetwork = true, string? Caveat = null, bool IsRouted = false)

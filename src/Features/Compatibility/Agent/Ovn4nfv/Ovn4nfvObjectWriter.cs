@@ -7,17 +7,17 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Tells an object of ovn4nfv what became of its network: by <c>status.state</c>, which its users read, and by Events with the reason.</summary>
-/// <remarks>Each write is a patch of what differs, so the object's other fields stay. Used on one loop.</remarks>
+/// <summary>Reports a network's state on its ovn4nfv object: in <c>status.state</c>, which users read, and in Events with the reason.</summary>
+/// <remarks>Each write patches only the changed fields, so the object's other fields are preserved. Used on one loop.</remarks>
 internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report)
 {
-    /// <summary>The annotation that says which network is the object's. The status of these kinds has no room for it.</summary>
+    /// <summary>The annotation that identifies the object's network. The status of these kinds has no field for it.</summary>
     public const string VniKey = "fabric.cni.dev/vni";
 
     private readonly Ovn4nfvWarnings _notes = new(api, kind, node, time);
     private string? _trouble;
 
-    /// <returns>False if it must be tried again without a change of the object.</returns>
+    /// <returns>False if the write must be retried even if the object does not change.</returns>
     public async Task<bool> TryWriteAsync(Ovn4nfvObject stored, NetworkAnswer answer, CancellationToken cancellationToken)
     {
         try
@@ -28,7 +28,7 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)
         {
-            // The object has changed or is gone. The watch brings that, and then there is a new answer.
+            // The object was changed or deleted. The watch will deliver that change, which produces a new result.
             return true;
         }
         catch (KubernetesException e)

@@ -13,7 +13,7 @@ namespace Fabric.Compatibility.Agent;
 
 internal static class Ovn4nfvParts
 {
-    /// <summary>What ovn4nfv's objects ask for: virtual networks, this node's interfaces in provider networks, and its pods' routes in chains.</summary>
+    /// <summary>Adds support for ovn4nfv's objects: virtual networks, this node's interfaces in provider networks, and its pods' chain routes.</summary>
     public static IServiceCollection AddOvn4nfv(this IServiceCollection services) => services
         .AddPart(s =>
         {

@@ -6,12 +6,12 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Reads the spec of an object of ovn4nfv as that of a virtual network. If a field can't be read, the fault names its path.</summary>
+/// <summary>Converts the spec of an ovn4nfv object to a virtual network spec. If a field is invalid, the error names its path.</summary>
 internal static class Ovn4nfvSpecReader
 {
     private static readonly string[] s_types = ["ovn4nfv", "ovn4nfvk8s", "ovn"];
 
-    /// <returns>The network's name, which only ONAP's kind gives in the spec, and what the spec asks for.</returns>
+    /// <returns>The network's name, which only ONAP's kind sets in the spec, and the requested network.</returns>
     public static (NetworkName Name, NetworkWish Wish) Read(Ovn4nfvObject stored)
     {
         var name = new NetworkName(stored.Metadata.Name!);
@@ -28,7 +28,7 @@ internal static class Ovn4nfvSpecReader
             ImmutableArray<NetworkSubnet> subnets = spec.Subnet is not null
                 ? [Subnet("spec", new Ovn4nfvSubnet(spec.Subnet, spec.Gateway))]
                 : [.. First("spec.ipv4Subnets", spec.Ipv4Subnets), .. First("spec.ipv6Subnets", spec.Ipv6Subnets)];
-            // A network with a wrong interface would serve on the nodes alone.
+            // With an invalid provider interface, the network would work only within the cluster.
             _ = ProviderInterface.Read(spec);
             return (name, new NetworkWish(null, [.. subnets.OrderBy(s => s.Cidr)]));
         }
@@ -39,7 +39,8 @@ internal static class Ovn4nfvSpecReader
     }
 
     /// <summary>
-    /// A sixteenth of a subnet that is smaller than /22, so that as many nodes can have pods on it: the plugin gave all nodes one pool of addresses.
+    /// For a subnet smaller than /22, a block is one sixteenth of it, so that 16 nodes can have pods on it. The original plugin shared one address pool
+    /// among all nodes.
     /// </summary>
     public static int BlockPrefixLength(Cidr subnet) => subnet.IsV6
         ? VirtualNetworks.DefaultBlockPrefixLength(subnet)
@@ -95,7 +96,7 @@ internal static class Ovn4nfvSpecReader
         }).Distinct().Order(),
     ];
 
-    /// <summary>The fewest CIDRs that hold exactly the addresses from the first to the last.</summary>
+    /// <summary>The smallest set of CIDRs that covers exactly the range from the first to the last address.</summary>
     private static IEnumerable<Cidr> Range(IpAddress first, IpAddress last)
     {
         while (true)

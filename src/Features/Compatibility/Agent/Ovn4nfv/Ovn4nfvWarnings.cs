@@ -17,8 +17,8 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
     // The last reason and message by uid.
     private readonly Dictionary<string, string> _told = new(StringComparer.Ordinal);
 
-    /// <summary>Says it, unless it was the last thing that was said of the object.</summary>
-    /// <exception cref="KubernetesException">It could not be said.</exception>
+    /// <summary>Creates the Event, unless it repeats the object's last warning.</summary>
+    /// <exception cref="KubernetesException">The Event could not be created.</exception>
     public async Task WriteAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(stored);
@@ -27,7 +27,7 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         var text = $"{reason}: {message}";
         if (_told.GetValueOrDefault(uid) == text)
             return;
-        // The next writer of the same finds the same name, and says nothing twice.
+        // The name is deterministic, so another writer does not create a duplicate Event.
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{uid}/{text}")).AsSpan(0, 8));
         var (now, name) = (time.GetUtcNow(), stored.Metadata.Name!);
         var note = new EventObject(
@@ -41,11 +41,11 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
         {
-            // An earlier writer has said it.
+            // An earlier writer has already created the Event.
         }
         _told[uid] = text;
     }
 
-    /// <summary>Called when nothing is wrong with the object any more: the same trouble is news the next time.</summary>
+    /// <summary>Called when the object is healthy again, so that a recurrence of the problem counts as new.</summary>
     public void Forget(Ovn4nfvObject stored) => _told.Remove(stored.Metadata.Uid!);
 }

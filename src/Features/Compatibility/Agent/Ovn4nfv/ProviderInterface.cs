@@ -4,15 +4,15 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>The interface of nodes that a ProviderNetwork joins its pods with.</summary>
-/// <param name="LogicalName">A VLAN interface on it, which is joined in its stead where a node has one; null for an interface without tags.</param>
-/// <param name="VlanId">The frames' tag on the interface; null: none.</param>
+/// <summary>The node interface to which a ProviderNetwork connects its pods.</summary>
+/// <param name="LogicalName">A VLAN interface on top of it, which is used instead on nodes that have it; null for an untagged interface.</param>
+/// <param name="VlanId">The VLAN tag of frames on the interface; null if they are untagged.</param>
 /// <param name="IsOptional">Whether a node may lack the interface.</param>
-/// <param name="Labels">What a node's labels must be like; none for all nodes.</param>
+/// <param name="Labels">The requirements on a node's labels; empty for all nodes.</param>
 public sealed record ProviderInterface(
     InterfaceName Name, InterfaceName? LogicalName, ushort? VlanId, bool IsOptional, ImmutableArray<LabelRequirement> Labels)
 {
-    /// <returns>Null if the spec names no type: then only pods are on the network.</returns>
+    /// <returns>Null if the spec has no type. The network then connects only pods.</returns>
     /// <exception cref="FormatException">A value is wrong; the message names its path.</exception>
     public static ProviderInterface? Read(Ovn4nfvSpec spec)
     {
@@ -26,7 +26,7 @@ public sealed record ProviderInterface(
                 if (!ushort.TryParse(vlan.VlanId, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id is 0 or > 4094)
                     throw new FormatException($"spec.vlan.vlanId must be a number from 1 to 4094, not '{vlan.VlanId}'");
                 var name = Interface("spec.vlan.providerInterfaceName", vlan.ProviderInterfaceName);
-                // Without a name of its own, the plugin calls it like this.
+                // This is the plugin's default name.
                 var logical = string.IsNullOrEmpty(vlan.LogicalInterfaceName) ? $"{name}.{id}" : vlan.LogicalInterfaceName;
                 return Of(name, Interface("spec.vlan.logicalInterfaceName", logical), id,
                     "spec.vlan", "vlanNodeSelector", vlan.VlanNodeSelector, vlan.NodeLabelList);
@@ -39,7 +39,7 @@ public sealed record ProviderInterface(
         }
     }
 
-    /// <summary>Whether a node with these labels is to have the interface joined.</summary>
+    /// <summary>Whether the interface should be attached on a node with these labels.</summary>
     public bool IsFor(ImmutableSortedDictionary<string, string>? labels) => Labels.All(l => l.IsMetBy(labels));
 
     private static ProviderInterface Of(InterfaceName name, InterfaceName? logical, ushort? vlan, string path, string key, string? selector,
@@ -59,11 +59,11 @@ public sealed record ProviderInterface(
 }
 
 /// <summary>One equality-based requirement of a label selector (Kubernetes, "Labels and Selectors").</summary>
-/// <param name="Value">Null: the label must be there, with any value.</param>
-/// <param name="IsNegated">Whether the label must not be so.</param>
+/// <param name="Value">Null if the label must exist with any value.</param>
+/// <param name="IsNegated">Whether the requirement is negated.</param>
 public sealed record LabelRequirement(string Key, string? Value, bool IsNegated)
 {
-    /// <exception cref="FormatException">It is no such requirement; the message names its path.</exception>
+    /// <exception cref="FormatException">The text is not a valid requirement; the message names its path.</exception>
     public static LabelRequirement Read(string path, string text)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -12,14 +12,14 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Joins interfaces of this node with the networks that ProviderNetwork objects ask for, and gives them back when the objects are gone.</summary>
+/// <summary>Attaches this node's interfaces to the networks of ProviderNetwork objects, and releases them when the objects are deleted.</summary>
 /// <remarks>
-/// Lives on the event loop. The journal has what is joined, so a node that starts without the API forwards as before. An interface is given back only
-/// after the flows that refer to its port number are gone, because another interface may get the number.
+/// Lives on the event loop. Attached interfaces are journalled, so a node that starts without the API server forwards as before. An interface is released
+/// only after the flows that refer to its port number are gone, because another interface may reuse the number.
 /// </remarks>
 public sealed class ProviderNetworks : IAgentPart
 {
-    /// <summary>How soon a port that somebody has taken away is there again.</summary>
+    /// <summary>How soon a deleted port is restored.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
@@ -39,7 +39,7 @@ public sealed class ProviderNetworks : IAgentPart
     private readonly AsyncSignal _wake = new();
     private readonly Dictionary<InterfaceName, long> _unusedSince = [];
 
-    /// <summary>The VLAN interfaces that were made here, now or before a restart.</summary>
+    /// <summary>The VLAN interfaces that the agent created, including those from before a restart.</summary>
     private readonly HashSet<InterfaceName> _made = [.. VlanInterfaces.List()];
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
     private string? _trouble;
@@ -48,7 +48,7 @@ public sealed class ProviderNetworks : IAgentPart
         TimeProvider time, AgentLog log)
     {
         (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
-        // Whoever holds the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the kind.
+        // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
         _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true };
         _notes = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
@@ -56,7 +56,7 @@ public sealed class ProviderNetworks : IAgentPart
     /// <summary>The network's uplink on this node; null if it has none.</summary>
     public NetworkUplink? UplinkOf(Vni network) => _uplinks.GetValueOrDefault(network);
 
-    /// <summary>Follows the objects until cancelled.</summary>
+    /// <summary>Watches the objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var networks = _fold.State.Networks;
@@ -84,7 +84,7 @@ public sealed class ProviderNetworks : IAgentPart
             {
                 await _wake.WaitAsync(LookEvery, _time, ended);
                 networks = _fold.State.Networks;
-                // Without the API everything stays as it is.
+                // Keep the current state while the API server is unavailable.
                 if (_objects.HasSynced && _own.Current is { } own)
                     await TryLookAsync(own, ended);
             }
@@ -101,7 +101,7 @@ public sealed class ProviderNetworks : IAgentPart
         }
         catch (Exception e) when (e is SwitchException or NetlinkException)
         {
-            // Each look tries again. Open vSwitch's absence is reported elsewhere.
+            // The next pass retries. An Open vSwitch outage is reported elsewhere.
             if (e is not SwitchException { IsTransient: true } && _trouble != e.Message)
                 _log.Warn($"interfaces of provider networks: {e.Message}");
             _trouble = e.Message;
@@ -140,8 +140,8 @@ public sealed class ProviderNetworks : IAgentPart
         _uplinks = uplinks.ToImmutable();
     }
 
-    /// <summary>Makes a VLAN interface, as ovn4nfv always does. The interface below it keeps the node's own address.</summary>
-    /// <returns>Why there is none; null if it is there.</returns>
+    /// <summary>Creates a VLAN interface, as ovn4nfv always does. The parent interface keeps the node's own address.</summary>
+    /// <returns>The error; null on success.</returns>
     private string? MakeVlan(InterfaceName name, InterfaceName lower, ushort vlan, IpAddress own)
     {
         if (VlanInterfaces.Make(name, lower, vlan) is { } refusal)
@@ -179,7 +179,7 @@ public sealed class ProviderNetworks : IAgentPart
         }
         catch (KubernetesException e)
         {
-            // The other networks don't wait for this.
+            // Do not let this failure block the other networks.
             if (_trouble != e.Message)
                 _log.Warn($"{message}; the Event on ProviderNetwork {ObjectKey.Of(stored)} can't be written: {_trouble = e.Message}");
         }
@@ -193,7 +193,7 @@ public sealed class ProviderNetworks : IAgentPart
         }
         catch (FormatException)
         {
-            // The object's status says so.
+            // The object's status reports the error.
             return null;
         }
     }

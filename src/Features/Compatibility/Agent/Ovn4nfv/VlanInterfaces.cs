@@ -4,14 +4,14 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>VLAN interfaces that the agent makes on an interface with the node's own address, which thus stays where it is.</summary>
-/// <remarks>The kernel gives frames with the tag to the VLAN interface, and all others to whoever had them before.</remarks>
+/// <summary>VLAN interfaces that the agent creates on an interface with the node's own address, so that the address need not move.</summary>
+/// <remarks>The kernel delivers tagged frames to the VLAN interface, and handles all other frames as before.</remarks>
 public static class VlanInterfaces
 {
-    /// <summary>The group of all that are made here. A link has it from the start, so that a crash leaves none without a mark.</summary>
+    /// <summary>The link group of these interfaces. It is set at creation, so that a crash can't leave an unmarked interface.</summary>
     public const uint Group = 0xFAB8;
 
-    /// <returns>Why the kernel makes none; null if it is there.</returns>
+    /// <returns>The error; null on success.</returns>
     public static string? Make(InterfaceName name, InterfaceName lower, ushort vlan)
     {
         using var netlink = RouteNetlink.Open();
@@ -20,7 +20,7 @@ public static class VlanInterfaces
             if (netlink.FindLink(lower.Value) is not { } link)
                 return $"there is no interface {lower}";
             netlink.CreateVlan(name.Value, link.Index, vlan, Group);
-            // The node is no machine of that LAN.
+            // The node is not a host on that LAN.
             netlink.ChangeLink(netlink.FindLink(name.Value)!.Index, new LinkChange { WithoutLinkLocal = true });
             return null;
         }
@@ -36,7 +36,7 @@ public static class VlanInterfaces
         return [.. netlink.ListLinks().Where(l => l.Group == Group).Select(l => new InterfaceName(l.Name))];
     }
 
-    /// <summary>Deletes the interface if it was made here.</summary>
+    /// <summary>Deletes the interface if the agent created it.</summary>
     /// <exception cref="NetlinkException">The kernel refuses.</exception>
     public static void Delete(InterfaceName name)
     {

@@ -9,12 +9,11 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>The changes to a Node's <c>status.capacity</c> that make its bridges appear there as <see cref="BridgeResources"/>.</summary>
 /// <remarks>
-/// Values are compared as numbers. Only capacity is written: the kubelet's next report takes status.allocatable from it, and removes there what is
-/// gone here.
+/// Values are compared as numbers. Only capacity is written: the kubelet's next status update derives status.allocatable from it, including removals.
 /// </remarks>
 public static partial class BridgeCapacity
 {
-    /// <summary>Whether a bridge can be named by a pod's resource requests at all (Kubernetes' qualified names).</summary>
+    /// <summary>Whether the bridge's name is valid in a pod's resource requests (a Kubernetes qualified name).</summary>
     public static bool CanBeNamed(string bridge) => bridge.Length <= 63 && QualifiedPart().IsMatch(bridge);
 
     /// <summary>The changes after which the node has exactly these bridges: a resource's new value, or null to remove it.</summary>
@@ -37,9 +36,7 @@ public static partial class BridgeCapacity
         return difference.ToImmutable();
     }
 
-    /// <summary>
-    /// A merge patch of the status: it names nothing but the resources that change, so whatever the kubelet writes meanwhile stays.
-    /// </summary>
+    /// <summary>A merge patch of the status. It contains only the changed resources, so it preserves concurrent writes by the kubelet.</summary>
     public static ApiPatch PatchOf(ImmutableSortedDictionary<string, string?> difference)
     {
         var buffer = new ArrayBufferWriter<byte>(256);
@@ -61,9 +58,7 @@ public static partial class BridgeCapacity
     private static partial Regex QualifiedPart();
 }
 
-/// <summary>
-/// The number that a quantity of the API stands for (apimachinery, api/resource): the server gives <c>1000</c> back as <c>1k</c>.
-/// </summary>
+/// <summary>Parses a resource quantity (apimachinery, api/resource). The API server returns <c>1000</c> as <c>1k</c>.</summary>
 internal static class ResourceQuantity
 {
     private static readonly (string Suffix, decimal Factor)[] s_suffixes =
@@ -73,7 +68,7 @@ internal static class ResourceQuantity
         ("P", 1e15m), ("E", 1e18m),
     ];
 
-    /// <returns>Null if the text is no quantity, or one that is larger than any capacity.</returns>
+    /// <returns>Null if the text is not a quantity, or is larger than any possible capacity.</returns>
     public static decimal? Parse(string text)
     {
         var factor = 1m;

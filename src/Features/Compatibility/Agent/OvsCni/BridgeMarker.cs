@@ -6,23 +6,23 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Keeps the Node's resources in step with the bridges of Open vSwitch. It writes as soon as either has changed.</summary>
+/// <summary>Keeps the Node's resources in sync with the Open vSwitch bridges. It writes as soon as either changes.</summary>
 /// <remarks>
-/// Existing values are not written again. A resource that somebody removes comes back at once the first few times, and then ever more slowly while
-/// the removals go on. Stopping leaves the resources as they are. Made and used on the event loop.
+/// Existing values are not rewritten. A resource that another component removes is restored immediately the first few times, and then with increasing
+/// backoff. Stopping leaves the resources unchanged. Created and used on the event loop.
 /// </remarks>
 /// <param name="observed">The Node as last seen; null while it has not been seen, or does not exist.</param>
-/// <param name="bridges">The bridges' names; null while they are not known, and then nothing is written.</param>
+/// <param name="bridges">The bridges' names; null while they are unknown, in which case nothing is written.</param>
 public sealed class BridgeMarker(
     IKubernetesApi api, NodeName node, BridgeResources resources, Func<NodeObject?> observed, Func<ImmutableSortedSet<string>?> bridges,
     TimeProvider time, AgentLog log)
 {
-    /// <summary>How many changes by somebody else are undone at once.</summary>
+    /// <summary>The number of external changes that are reverted immediately.</summary>
     private const int PromptRepairs = 3;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
 
-    /// <summary>After this time without changes by somebody else, repairs are prompt again.</summary>
+    /// <summary>After this time without external changes, repairs are immediate again.</summary>
     private static readonly TimeSpan Peace = TimeSpan.FromMinutes(5);
 
     private readonly AsyncSignal _wake = new();
@@ -47,7 +47,7 @@ public sealed class BridgeMarker(
             await api.PatchAsync(NodeObject.Resource, null, node.Value, BridgeCapacity.PatchOf(difference), "status", cancellationToken);
     }
 
-    /// <summary>Keeps them in step until cancelled.</summary>
+    /// <summary>Keeps the resources in sync until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -70,7 +70,7 @@ public sealed class BridgeMarker(
             if (_unnameable.Add(name))
                 log.Warn($"bridge {name} is not published as a node resource: its name is not a valid resource name; rename it if pods need it");
         }
-        // The watch may not have brought the last write yet.
+        // The watch may not have delivered the last write yet.
         return resources.Difference(_written is { } last && ReferenceEquals(seen, last.Before) ? last.After : seen, names);
     }
 
@@ -84,7 +84,7 @@ public sealed class BridgeMarker(
         return due > now ? due - now : null;
     }
 
-    /// <summary>Whether somebody else has changed the resources: no bridge came or went since the last write.</summary>
+    /// <summary>Whether the resources were changed externally, which is the case if the bridges have not changed since the last write.</summary>
     private bool IsRepair() => _markedFor is { } before && before.SetEquals(bridges()!);
 
     private async Task WriteAsync(ImmutableSortedDictionary<string, string?> difference, CancellationToken cancellationToken)

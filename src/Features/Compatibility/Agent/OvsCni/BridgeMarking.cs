@@ -7,7 +7,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Shows Open vSwitch's bridges among the Node's resources, as ovs-cni's marker does.</summary>
+/// <summary>Publishes the Open vSwitch bridges as Node resources, as ovs-cni's marker does.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class BridgeMarking(
     IKubernetesApi api, OwnNode own, NodeOptions options, BridgeResources resources, TimeProvider time, AgentLog log) : IAgentPart

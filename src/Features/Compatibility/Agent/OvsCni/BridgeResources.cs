@@ -6,20 +6,18 @@ namespace Fabric.Compatibility.Agent;
 /// How Open vSwitch's bridges appear among a Node's resources: <c>status.capacity["PREFIX/BRIDGE"]</c>, so that pods that need a
 /// bridge are scheduled to nodes that have it.
 /// </summary>
-/// <remarks>What has another prefix is somebody else's.</remarks>
-/// <param name="Prefix">A prefix in which <see cref="PrefixFault"/> finds nothing wrong.</param>
-/// <param name="Capacity">How many pod interfaces a bridge takes, from 1 on.</param>
+/// <remarks>Resources with another prefix belong to other components.</remarks>
+/// <param name="Prefix">A prefix that <see cref="PrefixFault"/> accepts.</param>
+/// <param name="Capacity">The number of pod interfaces per bridge; at least 1.</param>
 public sealed partial record BridgeResources(string Prefix = BridgeResources.DefaultPrefix, long Capacity = BridgeResources.DefaultCapacity)
 {
     /// <summary>The prefix of ovs-cni's marker, which network attachment definitions name in k8s.v1.cni.cncf.io/resourceName.</summary>
     public const string DefaultPrefix = "ovs-cni.network.kubevirt.io";
 
-    /// <summary>What ovs-cni's marker writes.</summary>
+    /// <summary>The capacity that ovs-cni's marker writes.</summary>
     public const long DefaultCapacity = 1000;
 
-    /// <summary>
-    /// What is wrong with a prefix, as a clause; null if it is a DNS subdomain (RFC 1123) that Kubernetes does not keep for itself.
-    /// </summary>
+    /// <summary>Why a prefix is invalid, as a clause; null if it is a DNS subdomain (RFC 1123) that Kubernetes does not reserve.</summary>
     public static string? PrefixFault(string prefix)
     {
         ArgumentNullException.ThrowIfNull(prefix);

@@ -3,7 +3,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Bridges, ports and mirrors as a database has them, with names instead of references.</summary>
+/// <summary>The bridges, ports and mirrors in a database, with names instead of references.</summary>
 internal static class BridgeSnapshot
 {
     public static ImmutableSortedDictionary<string, UserBridge> Of(OpenVSwitchView view)
@@ -23,7 +23,7 @@ internal static class BridgeSnapshot
         ImmutableSortedSet<string> Names(ImmutableArray<Guid> uuids) => [.. uuids.Select(NameOf)];
     }
 
-    /// <summary>What is wrong with a port's device; null if nothing is known to be.</summary>
+    /// <summary>The error of a port's device; null if none is known.</summary>
     public static string? FaultOf(OpenVSwitchView view, string port) => view.Interfaces.GetValueOrDefault(port) switch
     {
         { Error: { Length: > 0 } error } => error,

@@ -4,10 +4,10 @@ using Fabric.Ovs.Ovsdb;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>The names of all bridges of Open vSwitch, whoever made them, as soon as its database has them.</summary>
+/// <summary>Watches OVSDB for the names of all Open vSwitch bridges, regardless of their creator.</summary>
 /// <remarks>
-/// It has a session of its own, which watches one column. So it does not depend on the driver's session, and works while that one waits for
-/// ovs-vswitchd. While ovsdb-server is away the last names hold, because its restart makes no bridge come or go. Lives on the event loop.
+/// It has its own session, which monitors one column. So it is independent of the driver's session, and works while the driver waits for ovs-vswitchd.
+/// While ovsdb-server is down, the last names stay valid, because its restart does not add or remove bridges. Lives on the event loop.
 /// </remarks>
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
 public sealed class BridgeWatch(string database, TimeProvider time, AgentLog log)
@@ -51,7 +51,7 @@ public sealed class BridgeWatch(string database, TimeProvider time, AgentLog log
         using var changes = monitor.Subscribe();
         while (await changes.Events.WaitToReadAsync(cancellationToken))
         {
-            // Which events there were does not matter: the snapshot is newer than all of them.
+            // The individual events do not matter: the snapshot is newer than all of them.
             while (changes.Events.TryRead(out _))
             {
             }

@@ -10,10 +10,10 @@ using Fabric.Messages.Cni;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>
-/// Files by which ovs-cni knows at a DEL what it has attached: one for each attachment, <c>CONTAINER-IFNAME</c>, and one more for each of its mirror
-/// plugins. Fabric writes them too, so that ovs-cni can delete what Fabric has attached. Fabric itself needs none.
+/// The cache files that ovs-cni reads on DEL: one for each attachment, <c>CONTAINER-IFNAME</c>, and one more for each of its mirror plugins. Fabric writes
+/// them too, so that ovs-cni can delete Fabric's attachments. Fabric does not need them for its own.
 /// </summary>
-/// <param name="folder"><c>/var/lib/cni/ovs-cni/cache</c>, unless a test says otherwise.</param>
+/// <param name="folder"><c>/var/lib/cni/ovs-cni/cache</c>, except in tests.</param>
 public sealed class OvsCache(string folder, AgentLog log)
 {
     public const string Folder = "/var/lib/cni/ovs-cni/cache";
@@ -21,7 +21,7 @@ public sealed class OvsCache(string folder, AgentLog log)
     /// <summary>Only Fabric's files have this member, which ovs-cni ignores.</summary>
     private const string OwnKey = "fabric.cni.dev/own";
 
-    /// <summary>The version in which ovs-cni keeps results.</summary>
+    /// <summary>The CNI version in which ovs-cni stores results.</summary>
     private const string ResultVersion = "1.0.0";
 
     private bool _hasFailed;
@@ -45,7 +45,7 @@ public sealed class OvsCache(string folder, AgentLog log)
         Write(PathOf(attachment), cached);
     }));
 
-    /// <summary>What the attachment's file says; null if there is none that can be read.</summary>
+    /// <summary>Reads the attachment's file; null if it is missing or invalid.</summary>
     public Task<OvsNote?> ReadAsync(AttachmentId attachment) => Task.Run(() =>
     {
         try
@@ -64,7 +64,7 @@ public sealed class OvsCache(string folder, AgentLog log)
         }
     });
 
-    /// <summary>Deletes the attachment's files, those of mirror plugins too.</summary>
+    /// <summary>Deletes the attachment's files, including those of mirror plugins.</summary>
     public Task DeleteAsync(AttachmentId attachment) =>
         DeleteAsync(PathOf(attachment), PathOf(attachment, isConsumer: false), PathOf(attachment, isConsumer: true));
 
@@ -75,7 +75,7 @@ public sealed class OvsCache(string folder, AgentLog log)
         Write(PathOf(attachment, isConsumer), cached);
     }));
 
-    /// <summary>Whether a mirror plugin has done something for the attachment.</summary>
+    /// <summary>Whether a mirror plugin has a cache file for the attachment.</summary>
     public Task<bool> HasMirrorsAsync(AttachmentId attachment, bool isConsumer) => Task.Run(() => File.Exists(PathOf(attachment, isConsumer)));
 
     public Task DeleteMirrorsAsync(AttachmentId attachment, bool isConsumer) => DeleteAsync(PathOf(attachment, isConsumer));
@@ -112,7 +112,7 @@ public sealed class OvsCache(string folder, AgentLog log)
     }
 }
 
-/// <summary>What ovs-cni has noted of an attachment.</summary>
+/// <summary>ovs-cni's cached data about an attachment.</summary>
 /// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>
 /// <param name="Function">The virtual function that ovs-cni itself has attached; null if there is none.</param>
 public sealed record OvsNote(string Database, VirtualFunction? Function);

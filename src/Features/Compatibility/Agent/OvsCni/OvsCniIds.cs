@@ -1,6 +1,6 @@
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Keys of external_ids by which ovs-cni finds its rows. Fabric writes them too, so that either can delete what the other has attached.</summary>
+/// <summary>The external_ids keys by which ovs-cni finds its rows. Fabric writes them too, so that each can delete the other's attachments.</summary>
 public static class OvsCniIds
 {
     public const string Owner = "owner";

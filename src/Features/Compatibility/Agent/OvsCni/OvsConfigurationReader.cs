@@ -44,7 +44,7 @@ internal static class OvsConfiguration
 
         public OvsMirrors? Mirrors => configuration.Extension as OvsMirrors;
 
-        /// <summary>Whether the IPAM plugin works on the pod's interface, so it runs after ADD has made that and before DEL removes it.</summary>
+        /// <summary>Whether the IPAM plugin needs the pod's interface. It then runs after ADD creates the interface, and before DEL removes it.</summary>
         public bool LeasesLate => configuration.Ipam?.Type == "dhcp";
     }
 }

@@ -14,7 +14,7 @@ internal static class OvsFlatFile
         "link_state_check_interval",
     ];
 
-    /// <summary>As <see cref="Complete(JsonElement)"/>. What is to be removed needs no file that can be read.</summary>
+    /// <summary>Like <see cref="Complete(JsonElement)"/>, but commands that remove attachments tolerate an invalid file.</summary>
     public static JsonElement Complete(CniCommand command, JsonElement json) => ConfigurationReader.ReadFor(command, () => Complete(json), json);
 
     /// <summary>The configuration with the file's values for keys that it lacks.</summary>

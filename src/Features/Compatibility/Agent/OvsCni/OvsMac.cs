@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>The MAC that ovs-cni derives from a pod's first address, so that an address has the same MAC in whichever pod it is.</summary>
+/// <summary>The MAC that ovs-cni derives from a pod's first address, so that an address has the same MAC in any pod.</summary>
 internal static class OvsMac
 {
     /// <summary><c>0a:58</c> and the four bytes of an IPv4 address, or the first four of the SHA-256 of an IPv6 address's text.</summary>

@@ -10,12 +10,12 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Answers the calls of ovs-cni's mirror plugins. The port that the list's first plugin has made gets or gives up parts in mirrors.</summary>
+/// <summary>Handles CNI calls for ovs-cni's mirror plugins. They add the port created by the chain's first plugin to mirrors, or remove it.</summary>
 /// <remarks>
-/// Lives on the event loop. Only these calls change a mirror, as with ovs-cni, so what an operator does to it stays. The parts are journalled with the
-/// port, because a port that is lost takes them with it. ovs-cni may have made the port.
+/// Lives on the event loop. As with ovs-cni, only these calls change a mirror, so an operator's changes are preserved. The mirror roles are journalled with
+/// the port, because they are lost if the port is lost. The port may have been created by ovs-cni.
 /// </remarks>
-/// <param name="cache">Where ovs-cni looks for what it needs to know at a DEL; null: nowhere.</param>
+/// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
 internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null)
     : IChainedPlugin
 {
@@ -33,7 +33,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
                 CniCommand.Add => await AddAsync(request, cancellationToken),
                 CniCommand.Del => await DelAsync(request, cancellationToken),
                 CniCommand.Check => await CheckAsync(request, cancellationToken),
-                // The port's own plugin answers these: a mirror lasts as long as the ports in it.
+                // The port's own plugin handles these commands: a mirror exists as long as it has ports.
                 _ => null,
             };
             return error is not null ? CniReply.Failed(error, version)
@@ -61,7 +61,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
         }
         if (Refusal(wanted, place) is (var mirror, var reason))
         {
-            // ovs-cni uses these words, and its users' scripts look for them.
+            // This is ovs-cni's error text, which its users' scripts match.
             return CniErrors.Make(CniErrorCode.InvalidConfiguration, $"cannot attach port {place.Port.Uuid} to mirror {mirror}{reason}", request.Correlation);
         }
         ImmutableArray<string> left = [];
@@ -97,7 +97,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
         }
         catch (SwitchException) when (own is null && !isNoted)
         {
-            // Nothing was attached there: an ADD that failed is followed by a DEL, which must succeed.
+            // Nothing was attached: a failed ADD is followed by a DEL, which must succeed.
         }
         if (own is not null && await RecordAsync(request, own, []) is { } refusal)
             return refusal;
@@ -116,7 +116,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
         return missing.Length > 0 ? CniErrors.AttachmentDiffers(attachment, missing, request.Correlation) : null;
     }
 
-    /// <summary>Why the port can't get its parts, in the words of ovs-cni; null if it can.</summary>
+    /// <summary>Why the port can't be added to the mirrors, in ovs-cni's wording; null if it can.</summary>
     private static (string Mirror, string Reason)? Refusal(OvsMirrors wanted, Place place)
     {
         if (wanted.Uses.FirstOrDefault(u => u is { Ingress: false, Egress: false, Output: false }) is { } useless)
@@ -127,11 +127,11 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
             : null;
     }
 
-    /// <summary>The attachment, if Fabric has made its port.</summary>
+    /// <summary>The attachment, if Fabric created its port.</summary>
     private PortState? OwnPort(AttachmentId attachment) =>
         fold.State.Ports.GetValueOrDefault(attachment) is { Stage: PortStage.Ready, Request.UserBridge: not null } port ? port : null;
 
-    /// <summary>The port's parts that this one of the two plugins has given it.</summary>
+    /// <summary>The port's mirror roles that the given plugin, producer or consumer, has assigned.</summary>
     private static IEnumerable<MirrorUse> OwnUses(PortState own, bool isConsumer) =>
         (own.Request!.UserBridge!.Mirrors ?? []).Where(u => u.Output == isConsumer);
 
@@ -144,7 +144,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
             .FirstOrDefault(p => own is not null ? p.Port.Name == own.Request!.HostInterface.Value : p.Port.IsOf(request.NetNsPath, ifName));
     }
 
-    /// <summary>Journals which parts this one of the two plugins has given the port.</summary>
+    /// <summary>Journals the mirror roles that the calling plugin, producer or consumer, has assigned to the port.</summary>
     private async Task<CniError?> RecordAsync(CniRequest request, PortState own, ImmutableArray<MirrorUse> uses)
     {
         var isConsumer = request.Configuration.Mirrors!.IsConsumer;

@@ -5,10 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>What a configuration of ovs-cni's mirror plugins asks for. They stand behind a plugin of type <c>ovs</c> in the list.</summary>
+/// <summary>A configuration of ovs-cni's mirror plugins. They are chained after a plugin of type <c>ovs</c>.</summary>
 /// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>
-/// <param name="IsConsumer">Whether the port gets the copies; else its own packets are copied.</param>
-/// <param name="Uses">A use that copies nothing is refused with the port's name, which is not known here.</param>
+/// <param name="IsConsumer">True if the port receives the mirrored packets; false if its own packets are mirrored.</param>
+/// <param name="Uses">An entry that mirrors nothing is rejected later, because the error names the port, which is not known here.</param>
 public sealed record OvsMirrors(string Database, string Bridge, bool IsConsumer, ImmutableArray<MirrorUse> Uses)
 {
     public const string ProducerType = "ovs-mirror-producer";

@@ -6,7 +6,7 @@ using Fabric.Ovs.Ovsdb;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Reads the keys of ovs-cni's configuration, and those of <c>CNI_ARGS</c> that it knows.</summary>
+/// <summary>Reads the keys of an ovs-cni configuration, and the <c>CNI_ARGS</c> keys that ovs-cni supports.</summary>
 internal static class OvsNetworkReader
 {
     /// <summary>The bridge that OVN attaches logical ports to.</summary>
@@ -14,7 +14,7 @@ internal static class OvsNetworkReader
 
     private const int HighestVlan = 4095;
 
-    // As ovs-cni has them: it looks so often, with so many milliseconds between.
+    // ovs-cni's defaults for the number of link checks and the interval between them.
     private const int DefaultRetries = 5, DefaultIntervalMs = 600;
 
     private static readonly string[] s_modes = ["access", "trunk", "native-untagged", "native-tagged", "dot1q-tunnel"];
@@ -42,7 +42,7 @@ internal static class OvsNetworkReader
             CniJson.String(json, "interface_type"), device, IsVdpa(json), logicalPort, Arg(args, "K8S_POD_UID") ?? "", UpWithinMs(json));
     }
 
-    /// <summary>The value of a pair of <c>CNI_ARGS</c>, whose key may be in any case; null if it is missing or empty.</summary>
+    /// <summary>The value of a <c>CNI_ARGS</c> key, which is case-insensitive; null if it is missing or empty.</summary>
     public static string? Arg(string args, string key) => args.Split(';', StringSplitOptions.TrimEntries)
         .Where(pair => pair.Length > key.Length + 1 && pair[key.Length] == '=' && pair.StartsWith(key, StringComparison.OrdinalIgnoreCase))
         .Select(pair => pair[(key.Length + 1)..]).FirstOrDefault();
@@ -58,7 +58,7 @@ internal static class OvsNetworkReader
         return PciAddressRule.Holds(address) ? address : throw CniJson.Wrong("deviceID", json.GetProperty("deviceID"), PciAddressRule.Text);
     }
 
-    /// <summary>Reads what the device plugin says of the device (the device information specification of the network plumbing working group).</summary>
+    /// <summary>Reads the device plugin's device information (Network Plumbing Working Group, Device Information Specification).</summary>
     private static bool IsVdpa(JsonElement json)
     {
         const string Key = "runtimeConfig.CNIDeviceInfoFile";
@@ -80,10 +80,10 @@ internal static class OvsNetworkReader
         }
     }
 
-    /// <summary>As <see cref="Database(JsonElement)"/>. If the database can't be told, what is to be removed is looked for in the agent's own.</summary>
+    /// <summary>Like <see cref="Database(JsonElement)"/>. If the endpoint is invalid, commands that remove attachments use the agent's own database.</summary>
     public static string Database(CniCommand command, JsonElement json) => ConfigurationReader.ReadFor(command, () => Database(json), "");
 
-    /// <summary>The endpoint of <c>socket_file</c>; a path without a type is a unix socket's.</summary>
+    /// <summary>The endpoint of <c>socket_file</c>; a path without a scheme is a Unix socket.</summary>
     public static string Database(JsonElement json)
     {
         const string Key = "socket_file";
@@ -116,7 +116,7 @@ internal static class OvsNetworkReader
     {
         var tag = CniJson.Int(json, "vlan", 0, HighestVlan);
         var trunks = Trunks(json);
-        // As in ovs-cni a trunk has no tag, also where both are given.
+        // As in ovs-cni, a trunk has no tag, even if both are given.
         if (CniJson.Member(json, "vlan_mode") is not { } member || CniJson.Text(member, "vlan_mode") is not { Length: > 0 } mode)
             return tag is null || !trunks.IsEmpty ? ("trunk", null, trunks) : ("access", tag, []);
         if (!s_modes.Contains(mode, StringComparer.Ordinal))
@@ -142,7 +142,7 @@ internal static class OvsNetworkReader
                 throw CniJson.Wrong("trunk", item, "a range whose minID is not above its maxID");
             if (id is { } one)
                 vlans.Add(one);
-            // As in ovs-cni, half a range adds nothing.
+            // As in ovs-cni, a range with only one bound is ignored.
             if (first is { } from && last is { } to)
                 vlans.UnionWith(Enumerable.Range(from, to - from + 1));
         }

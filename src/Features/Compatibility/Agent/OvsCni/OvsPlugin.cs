@@ -12,15 +12,15 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Answers the calls of ovs-cni's users: pods' ports on bridges that are not Fabric's.</summary>
+/// <summary>Handles CNI calls for ovs-cni configurations: pod ports on user-managed bridges.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="cache">Where ovs-cni looks for what it needs to know at a DEL; null: nowhere.</param>
+/// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
 internal sealed class OvsPlugin(
     IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
     BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, AgentLog log, OvsCache? cache = null)
     : IInterfacePlugin
 {
-    /// <summary>What the kernel gives a veth pair of which nobody says anything.</summary>
+    /// <summary>The kernel's default MTU for a veth pair.</summary>
     private const int DefaultMtuBytes = 1500;
 
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
@@ -47,10 +47,10 @@ internal sealed class OvsPlugin(
         if (place is null)
             return (null, refusal);
         await RemoveBrokenAsync(place.Port.Database, cancellationToken);
-        // There is no interface that could have an address: the program that drives the function must know it.
+        // There is no interface to assign an address to. The userspace driver of the virtual function must know its address.
         if (place.Port.Function is { NetDevice: null })
             ipam = null;
-        // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
+        // A retry during the first attempt's IPAM call waits for that attempt, and then finds the pod attached.
         using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
         var isLate = ipam is not null && request.Configuration.LeasesLate;
         var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
@@ -112,7 +112,7 @@ internal sealed class OvsPlugin(
         return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
     }
 
-    /// <summary>Compares an attachment that ovs-cni has made with the result of its ADD. Fabric repairs nothing there.</summary>
+    /// <summary>Compares an attachment created by ovs-cni with the result of its ADD. Fabric does not repair such attachments.</summary>
     private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var (attachment, ovs) = (request.Attachment!.Value, request.Configuration.Ovs!);
@@ -170,8 +170,8 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>
-    /// Lets a detachment that could not go on without the pod's namespace use this request's. A virtual function stays in the namespace when the agent
-    /// dies, and the next agent has no way into it.
+    /// Resumes a detachment that needs the pod's namespace, using the namespace of this request. If the agent dies, a virtual function stays in the
+    /// namespace, and the next agent can't enter it.
     /// </summary>
     private void CarryOnDetaching(CniRequest request)
     {
@@ -179,7 +179,7 @@ internal sealed class OvsPlugin(
             host.Tell(Port.Id(request.Attachment!.Value), new Port.Command.Retry(port.Attempt), request.Correlation);
     }
 
-    /// <summary>Removes what ovs-cni has made for the attachment, and its cache file.</summary>
+    /// <summary>Removes the resources that ovs-cni created for the attachment, and its cache file.</summary>
     private async Task<CniError?> DeleteForeignAsync(CniRequest request, Sandbox? sandbox, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
@@ -203,7 +203,7 @@ internal sealed class OvsPlugin(
         }
         catch (Exception e) when (e is SwitchException or KernelException)
         {
-            // Without a note nothing was attached there: an ADD that failed is followed by a DEL, which must succeed.
+            // Without a cache file, nothing was attached: a failed ADD is followed by a DEL, which must succeed.
             if (noted is not null)
                 return CniErrors.TryAgainLater($"the port that ovs-cni created for {attachment} can't be removed: {e.Message}", request.Correlation);
         }
@@ -220,7 +220,7 @@ internal sealed class OvsPlugin(
             await cache.DeleteAsync(attachment);
     }
 
-    /// <summary>Without ovs-cni, nobody else removes what a reboot has left of its ports. A failure is no reason to refuse the pod.</summary>
+    /// <summary>Removes ovs-cni's stale ports after a reboot; without ovs-cni, nothing else would. A failure does not fail the ADD.</summary>
     private async Task RemoveBrokenAsync(string database, CancellationToken cancellationToken)
     {
         try
@@ -288,7 +288,7 @@ internal sealed class OvsPlugin(
         var (addresses, routes) = IpamRounds.Shape(result);
         return (wanted with
         {
-            // A virtual function keeps the MAC that its card knows, as with ovs-cni.
+            // As with ovs-cni, a virtual function keeps the MAC that is configured on its NIC.
             Mac = request.Configuration.Mac ?? (addresses.IsEmpty || wanted.UserBridge!.Function is not null ? wanted.Mac : OvsMac.Of(addresses[0].Address)),
             DelegatedAddresses = addresses,
             Routes = routes,
@@ -297,7 +297,8 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>
-    /// Gives the interface the addresses that the plugin gets by it. If the agent dies before they are journalled, the runtime's next ADD asks again.
+    /// Assigns the addresses that the IPAM plugin obtains through the interface. If the agent dies before they are journalled, the runtime's next ADD
+    /// requests them again.
     /// </summary>
     private async Task<(CniResult? Result, CniError? Error)> LeaseLateAsync(
         PortState port, CniRequest request, Sandbox sandbox, IpamRounds ipam, CancellationToken cancellationToken)
@@ -329,7 +330,7 @@ internal sealed class OvsPlugin(
         return (null, error);
     }
 
-    /// <summary>Repairs port and link, and says what is wrong with them nevertheless.</summary>
+    /// <summary>Repairs the port and the link, and returns any remaining error.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
     private async Task<string?> FaultOfAsync(PortState port, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Finds where a configuration of ovs-cni wants a pod's port: the bridge, and the virtual function for hardware offload.</summary>
+/// <summary>Resolves an ovs-cni configuration to the port's bridge, and to the virtual function for hardware offload.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
 {
@@ -59,7 +59,7 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
         {
             if (port.Request!.UserBridge is not { Function: { } held } place || held.Address != address)
                 continue;
-            // A repeated ADD: the function is in the pod, where it can't be looked at from here.
+            // A repeated ADD: the virtual function is already in the pod, where it can't be inspected from the host.
             return attachment == request.Attachment
                 ? (new FunctionLookup.Found(held, port.Request.HostInterface, [place.Bridge]), null) // A bridge has a port of its own name.
                 : (null, CniErrors.TryAgainLater($"deviceID {address} is still attached to {attachment}", request.Correlation));
@@ -84,6 +84,6 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
         there.Values.FirstOrDefault(b => b.Devices.Contains(uplink))?.Name;
 }
 
-/// <summary>A port's place.</summary>
-/// <param name="Representor">The host's device that becomes the port; null: that of a veth pair which is to be made.</param>
+/// <summary>A port's location.</summary>
+/// <param name="Representor">The host device that becomes the port; null if a veth pair will be created.</param>
 internal sealed record OvsPlace(UserBridgePort Port, InterfaceName? Representor);

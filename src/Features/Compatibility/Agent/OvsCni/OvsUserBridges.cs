@@ -11,15 +11,15 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Ports on other people's bridges, through OVSDB alone: one connection and one monitor for each database.</summary>
+/// <summary>Manages ports on user-managed bridges through OVSDB only, with one connection and one monitor for each database.</summary>
 /// <remarks>Lives on the event loop; the connections themselves run on pool threads.</remarks>
 /// <param name="own">The endpoint of the agent's own Open vSwitch.</param>
-/// <param name="host">Where the ports' devices are; null: in this process's own network namespace.</param>
+/// <param name="host">The network namespace of the ports' devices; null for that of this process.</param>
 public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time, NetworkNamespace? host = null) : IUserBridges, IAsyncDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a mirror of ovs-cni may be empty before it counts as left behind. ovs-cni fills one within milliseconds.</summary>
+    /// <summary>How long an ovs-cni mirror may be empty before it counts as abandoned. ovs-cni adds its ports within milliseconds.</summary>
     private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, Task<WatchedBridges>> _databases = new(StringComparer.Ordinal);
@@ -42,7 +42,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             var comparison = new UserPortComparison(db.View, node);
             var repairs = wanted.Select(comparison.Compare).OfType<UserPortRepair>().ToImmutableArray();
             await TryCommitAsync(db, comparison.Transaction, cancellationToken);
-            // A port that was lost has left its mirrors with it. What else somebody changes in a mirror stays, as with ovs-cni.
+            // A lost port has also lost its mirror roles. As with ovs-cni, other external changes to a mirror are preserved.
             foreach (var port in wanted.Where(p => repairs.Any(r => r.IsMade && r.Attachment == p.Attachment)))
                 await JoinAsync(db, port.Port.Bridge, port.Name.Value, port.Port.Mirrors ?? [], cancellationToken);
             await RemoveEmptyAsync(db, _mirrors.IsOwn, cancellationToken);
@@ -157,7 +157,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             await (await database).DisposeAsync();
     }
 
-    /// <summary>Whether ovs-cni has made the port.</summary>
+    /// <summary>Whether ovs-cni created the port.</summary>
     private static bool IsForeign(PortRow port) =>
         port.ExternalIds.GetValueOrDefault(OvsCniIds.Owner) == OvsCniIds.OwnerValue && !port.ExternalIds.ContainsKey(ExternalIds.Node);
 
@@ -165,7 +165,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     {
         if (view.Bridges.Values.FirstOrDefault(b => b.Ports.Contains(port.Uuid)) is not { } bridge)
             return;
-        // The port's end takes it out of all mirrors, but leaves empty ones.
+        // Deleting the port removes it from all mirrors, but leaves empty mirrors behind.
         foreach (var mirror in PortMirrors.Of(view, bridge).Where(m => !m.IsEmpty && PortMirrors.IsLast(m, port.Uuid, null)))
             await LeaveAsync(db, bridge, mirror, port.Uuid, null, cancellationToken);
         await db.CommitAsync(OpenVSwitchTransactions.RemovePort(bridge.Name, port.Uuid), cancellationToken);
@@ -179,7 +179,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             await TryCommitAsync(db, _mirrors.Join(view, there, row.Uuid, uses), cancellationToken);
     }
 
-    /// <summary>Takes a port out of a mirror. One that ovs-cni or Fabric has made goes with its last port.</summary>
+    /// <summary>Removes a port from a mirror. A mirror created by ovs-cni or Fabric is deleted with its last port.</summary>
     private static async Task LeaveAsync(
         OpenVSwitchDatabase db, BridgeRow bridge, MirrorRow mirror, Guid port, bool? isConsumer, CancellationToken cancellationToken)
     {
@@ -199,7 +199,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         }
     }
 
-    /// <returns>False if somebody has put a port into the mirror meanwhile. Then nothing has changed.</returns>
+    /// <returns>False if a port was added to the mirror in the meantime. Nothing has changed in that case.</returns>
     private static async Task<bool> TryRemoveAsync(OpenVSwitchDatabase db, OvsdbTransaction transaction, CancellationToken cancellationToken)
     {
         try
@@ -217,7 +217,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         transaction.Operations.IsEmpty ? Task.CompletedTask : db.CommitAsync(transaction, cancellationToken);
 
     /// <summary>
-    /// Changes follow each other. Two that looked at the same rows would both make what is missing, and Open vSwitch allows several mirrors of one name.
+    /// Serializes changes. Two changes based on the same rows would both create a missing mirror, and Open vSwitch allows duplicate mirror names.
     /// </summary>
     private Task<T> DoInTurnAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken) =>

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Which texts name a PCI device, as the kernel writes them in sysfs.</summary>
+/// <summary>Validates PCI addresses in the kernel's sysfs format.</summary>
 internal static partial class PciAddressRule
 {
     public const string Text = "a virtual function's PCI address like 0000:03:00.5";

@@ -6,10 +6,10 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Puts ports into mirrors and takes them out, as transactions. Nothing else in a mirror changes.</summary>
+/// <summary>Builds transactions that add ports to mirrors and remove them. Nothing else in a mirror changes.</summary>
 /// <remarks>
-/// ovs-cni makes a mirror empty, and gives it its ports a moment later. So an empty one is removed only if it is Fabric's own, or if the caller knows that
-/// nobody is about to fill it. Each removal asserts that the mirror is still empty.
+/// ovs-cni creates an empty mirror and adds its ports a moment later. So an empty mirror is removed only if Fabric created it, or if the caller knows that
+/// no port is about to be added. Each removal asserts that the mirror is still empty.
 /// </remarks>
 internal sealed class PortMirrors(NodeName node)
 {
@@ -17,7 +17,7 @@ internal sealed class PortMirrors(NodeName node)
 
     private static readonly string[] s_parts = [Sources, Destinations, Output];
 
-    /// <summary>Gives a port its parts in mirrors of its bridge. A mirror that the bridge lacks is made; one that has another output port keeps it.</summary>
+    /// <summary>Adds a port to mirrors of its bridge. A missing mirror is created; a mirror that has another output port keeps it.</summary>
     public OvsdbTransaction Join(OpenVSwitchView view, BridgeRow bridge, Guid port, IEnumerable<MirrorUse> uses)
     {
         var transaction = OvsdbTransaction.Empty;
@@ -36,18 +36,18 @@ internal sealed class PortMirrors(NodeName node)
         return transaction;
     }
 
-    /// <summary>Whether a mirror is empty once the port has given up its parts, as in <see cref="Leave"/>.</summary>
+    /// <summary>Whether a mirror would be empty after <see cref="Leave"/> removes the port.</summary>
     public static bool IsLast(MirrorRow mirror, Guid port, bool? isConsumer) =>
         mirror.Sources.Concat(mirror.Destinations).All(p => isConsumer != true && p == port)
         && (mirror.Output is not { } output || isConsumer != false && output == port);
 
-    /// <summary>Takes a port out of a mirror.</summary>
-    /// <param name="isConsumer">Which of its parts it gives up; null: all.</param>
+    /// <summary>Removes a port from a mirror.</summary>
+    /// <param name="isConsumer">Which of the port's roles to remove; null for all.</param>
     public static OvsdbTransaction Leave(MirrorRow mirror, Guid port, bool? isConsumer) => OvsdbTransaction.Empty.With(new OvsdbOperation.Mutate(
         "Mirror", [OvsdbCondition.Row(mirror.Uuid)],
         [.. s_parts.Where(c => isConsumer is null || isConsumer == (c == Output)).Select(c => new OvsdbMutation(c, OvsdbMutator.Delete, port))]));
 
-    /// <summary>Removes a mirror. Fails with <see cref="OvsdbErrorCode.TimedOut"/> if a port has a part in it.</summary>
+    /// <summary>Removes a mirror. Fails with <see cref="OvsdbErrorCode.TimedOut"/> if it still has a port.</summary>
     public static OvsdbTransaction RemoveEmpty(BridgeRow bridge, MirrorRow mirror) => OvsdbTransaction.Empty.With(
         new OvsdbOperation.Wait("Mirror", [OvsdbCondition.Row(mirror.Uuid)], [.. s_parts], UntilEqual: true,
             [s_parts.Aggregate(OvsdbRow.Empty, (r, c) => r.With(c, OvsdbValue.EmptySet))], TimeSpan.Zero),
@@ -55,10 +55,10 @@ internal sealed class PortMirrors(NodeName node)
 
     public static IEnumerable<MirrorRow> Of(OpenVSwitchView view, BridgeRow bridge) => view.Mirrors.Where(m => bridge.Mirrors.Contains(m.Uuid));
 
-    /// <summary>Whether ovs-cni may remove the mirror, whichever of the two has made it.</summary>
+    /// <summary>Whether ovs-cni may remove the mirror, regardless of whether ovs-cni or Fabric created it.</summary>
     public static bool IsOvsCnis(MirrorRow mirror) => mirror.ExternalIds.GetValueOrDefault(OvsCniIds.Owner) == OvsCniIds.OwnerValue;
 
-    /// <summary>Whether this node's agent has made the mirror.</summary>
+    /// <summary>Whether this node's agent created the mirror.</summary>
     public bool IsOwn(MirrorRow mirror) => mirror.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value;
 
     private OvsdbRow NewMirror(string name) => OvsdbRow.Empty.With("name", name).With("external_ids", OvsdbValue.TextMap(

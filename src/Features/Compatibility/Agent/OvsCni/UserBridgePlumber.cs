@@ -7,12 +7,12 @@ using Fabric.Messages;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Carries out <see cref="DriverCall.JoinBridge"/> and <see cref="DriverCall.LeaveBridge"/>.</summary>
-/// <remarks>Lives on the event loop. Every call may come twice, and may find its work half done after a crash.</remarks>
+/// <remarks>Lives on the event loop. Every call may be repeated, and may find its work partly done after a crash.</remarks>
 public sealed class UserBridgePlumber(
     IKernel kernel, Plumbing plumbing, PodLinkTurns links, IUserBridges bridges, UserPortPolicies policies, NodeFold fold, Sandboxes sandboxes,
     TimeProvider time) : IPortDriver
 {
-    /// <summary>The calls under way that make an attachment.</summary>
+    /// <summary>The attach calls in progress.</summary>
     private readonly Dictionary<AttachmentId, (CancellationTokenSource Until, Task Ended)> _joining = [];
 
     public bool Serves(IDriverCall call) => call is DriverCall.JoinBridge or DriverCall.LeaveBridge;
@@ -52,7 +52,10 @@ public sealed class UserBridgePlumber(
         }
     }
 
-    /// <summary>Ends the making of an attachment that is being detached. It would hold the pod's namespace until a port is up that never comes.</summary>
+    /// <summary>
+    /// Cancels the attach call of an attachment that is being detached. The call would hold the pod's namespace open while waiting for a port that never
+    /// comes up.
+    /// </summary>
     private Task StopJoining(AttachmentId attachment)
     {
         if (!_joining.TryGetValue(attachment, out var joining))
@@ -79,12 +82,12 @@ public sealed class UserBridgePlumber(
         }
     }
 
-    /// <summary>Whether the port's link comes up with its attachment. A function without a device comes up with the program that drives it.</summary>
+    /// <summary>Whether the port's link comes up on attach. A virtual function without a network device comes up only with its userspace driver.</summary>
     internal static bool NeedsLink(UserBridgePort port) => port.Function is not { NetDevice: null };
 
     private async Task LeaveAsync(DriverRequest request, DriverCall.LeaveBridge call)
     {
-        // Borrow before anything is awaited: the ADD that failed is answered meanwhile, and takes the namespace with it.
+        // Borrow the namespace before any await: the failed ADD is answered in the meantime, which releases it.
         using var sandbox = fold.State.Ports.GetValueOrDefault(call.Attachment)?.Request is { } asked ? sandboxes.Borrow(call.Attachment, asked.Sandbox) : null;
         await plumbing.RemoveAsync(request, call.Attachment, call.Attempt, async (port, enter, until) =>
         {
@@ -92,7 +95,7 @@ public sealed class UserBridgePlumber(
             await StopJoining(call.Attachment).WaitAsync(until);
             await policies.WhenOutOfAsync(call.Attachment).WaitAsync(until);
             enter("port");
-            // The port goes first: Open vSwitch would log an error for each port whose device vanishes.
+            // Remove the port first: Open vSwitch would log an error for each port whose device vanishes.
             await bridges.RemoveAsync(port.Request!.UserBridge?.Database ?? "", a => a != call.Attachment, until);
             enter("interface");
             await links.DetachAsync(port.Request, sandbox, until);

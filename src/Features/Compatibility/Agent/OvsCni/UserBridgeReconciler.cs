@@ -9,11 +9,11 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Keeps the pods' ports on bridges that are not Fabric's as their attachments need them.</summary>
+/// <summary>Reconciles the pods' ports on user-managed bridges with their attachments.</summary>
 /// <remarks>
-/// Lives on the event loop. It acts when Open vSwitch's database reports a change, so it also repairs what a restart of Open vSwitch has lost. An
-/// event of the port says what was found. <see cref="LinkReconciler"/> does the same for the links. A port whose device is gone is not made again: its pod is
-/// gone, and somebody has cleaned up after it.
+/// Lives on the event loop. It acts when OVSDB reports a change, so it also restores ports lost in an Open vSwitch restart. A port event records the
+/// findings. <see cref="LinkReconciler"/> does the same for links. A port whose device is gone is not recreated: its pod is gone, and another component has
+/// cleaned up after it.
 /// </remarks>
 public sealed class UserBridgeReconciler : IAgentPart
 {
@@ -21,7 +21,7 @@ public sealed class UserBridgeReconciler : IAgentPart
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whoever deletes a pod's network, as ovs-cni does, deletes the port first and the device a moment later.</summary>
+    /// <summary>A plugin that tears down a pod's network, such as ovs-cni, deletes the port first and the device a moment later.</summary>
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
 
     private readonly IUserBridges _bridges;
@@ -32,7 +32,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private readonly AsyncSignal _wake = new();
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
 
-    /// <summary>Whose ports somebody had deleted before they were made again.</summary>
+    /// <summary>The attachments whose ports were deleted externally and then recreated.</summary>
     private readonly HashSet<AttachmentId> _madeAgain = [];
 
     public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
@@ -41,7 +41,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         bridges.Changed = _wake.Set;
     }
 
-    /// <summary>The port that an attachment's state asks for.</summary>
+    /// <summary>The desired port for an attachment's state.</summary>
     public static WantedUserPort WantedOf(PortState port)
     {
         var request = port.Request!;
@@ -51,7 +51,8 @@ public sealed class UserBridgeReconciler : IAgentPart
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        // After a downgrade and an upgrade the state comes from a snapshot of a release that does not know these ports. Their own streams do.
+        // After a downgrade and an upgrade, the state comes from a snapshot of a release that does not know these ports. Their own event streams still have
+        // the data.
         var lost = _fold.State.Ports
             .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.Elsewhere.Network).Select(p => p.Key).ToArray();
         foreach (var attachment in lost)
@@ -85,7 +86,7 @@ public sealed class UserBridgeReconciler : IAgentPart
 
     private IEnumerable<PortState> Wanted(string database) => Wanted().Where(p => p.Request!.UserBridge!.Database == database);
 
-    /// <summary>Ends attachments whose device is gone and whose port somebody has deleted. Where the port is left, a DEL may still come.</summary>
+    /// <summary>Detaches attachments whose device is gone and whose port was deleted externally. If the port remains, a DEL may still arrive.</summary>
     private async Task ForgetAsync(string database, ImmutableSortedSet<InterfaceName> gone, CancellationToken cancellationToken)
     {
         if (gone.IsEmpty)
@@ -104,7 +105,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     {
         try
         {
-            // A port that a crash or another version has left. One that is being attached or detached is its driver call's.
+            // Remove ports left by a crash or another version. A port that is being attached or detached is handled by its driver call.
             await _bridges.RemoveAsync(database, _fold.State.Ports.ContainsKey, cancellationToken);
             var gone = await _bridges.FindGoneAsync([.. Wanted(database).Select(p => p.Request!.HostInterface)], cancellationToken);
             await ForgetAsync(database, gone, cancellationToken);
@@ -132,7 +133,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         return repairs;
     }
 
-    /// <summary>Logs a fault once, until it is over.</summary>
+    /// <summary>Logs an error once, until it is resolved.</summary>
     private void Report(string database, string? fault)
     {
         if (fault is not null && fault != _faults.GetValueOrDefault(database))

@@ -4,13 +4,13 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>An IPAM plugin that needs the interface first has given addresses.</summary>
+/// <summary>Records the addresses from an IPAM plugin that needs the interface to exist first.</summary>
 public sealed record RecordLease(int Attempt, LateLease Given) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Given) { Ready = ready.Ready };
 }
 
-/// <summary>These are the port's parts in mirrors now.</summary>
+/// <summary>Sets the port's current mirror roles.</summary>
 public sealed record SetMirrors(int Attempt, ImmutableArray<MirrorUse> Uses) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
@@ -19,7 +19,7 @@ public sealed record SetMirrors(int Attempt, ImmutableArray<MirrorUse> Uses) : P
             : null;
 }
 
-/// <summary>The node's state has lost on which bridge the port is.</summary>
+/// <summary>Restores the port's bridge, which is missing from the node's state.</summary>
 public sealed record RestoreBridge(int Attempt) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>

@@ -7,12 +7,12 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Compares wanted ports with the rows of a database, and collects what brings the rows to the wanted form.</summary>
+/// <summary>Compares the desired ports with the rows of a database, and builds a transaction that corrects the differences.</summary>
 internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
 {
     public OvsdbTransaction Transaction { get; private set; } = OvsdbTransaction.Empty;
 
-    /// <summary>What is wrong with the port; null if nothing is.</summary>
+    /// <summary>The problems with the port; null if there are none.</summary>
     public UserPortRepair? Compare(WantedUserPort wanted)
     {
         if (!view.Bridges.TryGetValue(wanted.Port.Bridge, out var bridge))
@@ -30,7 +30,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         return findings.Count == 0 ? null : new UserPortRepair(wanted.Attachment, findings.ToImmutable(), null);
     }
 
-    /// <summary>The port as it is made.</summary>
+    /// <summary>The spec from which the port is created.</summary>
     public PortSpec SpecOf(WantedUserPort wanted) => new(wanted.Name.Value)
     {
         Type = wanted.Port.InterfaceType,
@@ -57,7 +57,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
             findings.Add($"its port had {UserPortShape.Words(port.Vlans)} instead of {UserPortShape.Words(vlans)}");
             Transaction = Transaction.With(new OvsdbOperation.Update("Port", [OvsdbCondition.Row(port.Uuid)], vlans.ToRow()));
         }
-        // The record may have been written by another version, so only a missing one counts.
+        // Another version may have written the record, so only a missing record counts as a difference.
         var ids = port.ExternalIds.ContainsKey(ExternalIds.Record) ? PortIds(wanted) : PortIds(wanted).Add(ExternalIds.Record, wanted.Record());
         CompareIds("Port", port.Uuid, port.ExternalIds, ids, findings);
     }
@@ -99,7 +99,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         .Add(OvsCniIds.Interface, wanted.Attachment.IfName.Value)
         .Add(OvsCniIds.PodUid, wanted.Port.PodUid);
 
-    /// <summary>The same as ovs-cni's: its users compare the whole column.</summary>
+    /// <summary>Identical to ovs-cni's, because its users compare the whole column.</summary>
     private static ImmutableSortedDictionary<string, string> InterfaceIds(WantedUserPort wanted) => wanted.Port.LogicalPort is { } port
         ? ImmutableSortedDictionary<string, string>.Empty.Add(OvsCniIds.LogicalPort, port)
         : ImmutableSortedDictionary<string, string>.Empty;

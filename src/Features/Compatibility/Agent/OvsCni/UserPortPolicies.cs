@@ -10,7 +10,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Keeps policies in force on pods' interfaces on bridges that are not Fabric's, by rules in the pods' own namespaces.</summary>
+/// <summary>Enforces policies on pod interfaces on user-managed bridges, with rules in the pods' own network namespaces.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class UserPortPolicies : IAgentPart
 {
@@ -34,7 +34,7 @@ public sealed class UserPortPolicies : IAgentPart
         fold.Changed += Look;
     }
 
-    /// <summary>Puts what holds for a port in force while its interface can't reach anybody yet.</summary>
+    /// <summary>Applies a port's policies before its interface has connectivity.</summary>
     /// <exception cref="KernelException">The kernel refuses the rules.</exception>
     public async Task ApplyAsync(PortState port, Sandbox sandbox, CancellationToken cancellationToken)
     {
@@ -46,7 +46,7 @@ public sealed class UserPortPolicies : IAgentPart
         _applied[port.Request.Attachment] = (state, rules);
     }
 
-    /// <summary>Completes when no work goes on in the namespace of an attachment that is being detached. None begins after that.</summary>
+    /// <summary>Completes when no work is running in the namespace of an attachment that is being detached. No new work starts after that.</summary>
     public Task WhenOutOfAsync(AttachmentId attachment) => _keeping.Attachment == attachment ? _keeping.Work : Task.CompletedTask;
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -63,7 +63,7 @@ public sealed class UserPortPolicies : IAgentPart
             _unreachable.RemoveWhere(a => !ports.ContainsKey(a));
             foreach (var attachment in ports.Keys)
             {
-                // The port may have been detached while others had their turn.
+                // The port may have been detached while other ports were processed.
                 if (_fold.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
                 _keeping = (attachment, KeepAsync(port, isLate, cancellationToken));

@@ -4,8 +4,8 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>A database with bridges that are not Fabric's, and who wants to hear when something of this node's changes there.</summary>
-/// <remarks>Lives on the event loop. Other ports come and go often, so only the rows of kept ports and their bridges count.</remarks>
+/// <summary>A database with user-managed bridges, and a callback for changes to this node's rows in it.</summary>
+/// <remarks>Lives on the event loop. Other ports change often, so only the rows of managed ports and their bridges are considered.</remarks>
 internal sealed class WatchedBridges : IAsyncDisposable
 {
     private readonly OvsdbSubscription _changes;
@@ -19,13 +19,13 @@ internal sealed class WatchedBridges : IAsyncDisposable
 
     public OpenVSwitchDatabase Database { get; }
 
-    /// <summary>The bridges of the ports that are kept.</summary>
+    /// <summary>The bridges of the managed ports.</summary>
     public ImmutableSortedSet<string> Bridges { get; set; } = [];
 
     /// <summary>The names of these ports, and so of their interfaces.</summary>
     public ImmutableSortedSet<string> Ports { get; set; } = [];
 
-    /// <summary>Completes when the last change that was asked for is done.</summary>
+    /// <summary>Completes when the last requested change is done.</summary>
     public Task LastChange { get; set; } = Task.CompletedTask;
 
     public ValueTask DisposeAsync()

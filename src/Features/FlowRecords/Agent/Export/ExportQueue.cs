@@ -7,8 +7,8 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>A destination of flow records. Called by one thread at a time, off the event loop.</summary>
 internal interface IFlowSink : IDisposable
 {
-    /// <exception cref="IOException">The records have not arrived; they are sent again.</exception>
-    /// <exception cref="RecordsRefusedException">The destination has refused some or all for good.</exception>
+    /// <exception cref="IOException">The records were not delivered, and will be sent again.</exception>
+    /// <exception cref="RecordsRefusedException">The destination has permanently rejected some or all records.</exception>
     Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken);
 }
 
@@ -23,7 +23,7 @@ internal sealed class RetryAfterException(string message, TimeSpan delay) : IOEx
     public TimeSpan Delay => delay;
 }
 
-/// <summary>Holds records until their destination takes them. If it is full, it drops new records and counts them. Any thread.</summary>
+/// <summary>Queues records until their destination accepts them. When full, it drops new records and counts them. Thread-safe.</summary>
 internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeProvider time, AgentLog log)
 {
     /// <summary>More than the largest batch of the recorder; about 10 MB.</summary>
@@ -42,7 +42,7 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
 
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Why the last batch has not arrived; null if it has.</summary>
+    /// <summary>Why the last batch was not delivered; null if it was.</summary>
     public string? Fault { get; private set; }
 
     public void Add(IEnumerable<TrafficRecord> records) =>

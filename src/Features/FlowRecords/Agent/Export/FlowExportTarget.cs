@@ -18,10 +18,10 @@ public sealed record FlowExportTarget(FlowExportFormat Format, Uri Url, TrafficF
 
     public string Name => Url.ToString().TrimEnd('/');
 
-    /// <exception cref="FormatException">The text is no destination; the message says what to write.</exception>
+    /// <exception cref="FormatException">The text is not a valid destination; the message gives the expected format.</exception>
     public static FlowExportTarget Parse(string text)
     {
-        // Uri takes a path for a file URL, but then does not see its query.
+        // Uri accepts a plain path as a file URL, but then does not parse its query.
         if (!Uri.TryCreate(text.StartsWith('/') ? $"file://{text}" : text, UriKind.Absolute, out var url) || FormatOf(url) is not { } format)
             throw new FormatException($"'{text}' is not file:///PATH, ipfix://HOST[:PORT] or the http:// or https:// URL of an OTLP collector");
         if (url.UserInfo.Length > 0)

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Appends one line of JSON for each record. A full file is renamed to <c>PATH.1</c>, which replaces the one before.</summary>
+/// <summary>Appends one line of JSON for each record. A full file is renamed to <c>PATH.1</c>, replacing the previous one.</summary>
 internal sealed class JsonLinesSink(string path, long maxBytes = 64 << 20) : IFlowSink
 {
     public async Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken)
@@ -45,7 +45,7 @@ internal sealed class JsonLinesSink(string path, long maxBytes = 64 << 20) : IFl
         }
         catch (IOException) when (before is { } length)
         {
-            // A full disk must leave no half line, and the batch is sent again.
+            // A full disk must not leave a partial line, because the batch is sent again.
             file.SetLength(length);
             throw;
         }

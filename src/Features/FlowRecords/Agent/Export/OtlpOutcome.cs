@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Sees the result of the exporter's request, which the SDK tells no caller, and interprets it as the OTLP/HTTP specification says.</summary>
+/// <summary>Captures the result of the exporter's request, which the SDK does not expose, and interprets it by the OTLP/HTTP specification.</summary>
 internal sealed class OtlpOutcome() : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
 {
     private const int MaxResponseBytes = 64 * 1024, MaxMessageLength = 200;
@@ -13,7 +13,7 @@ internal sealed class OtlpOutcome() : DelegatingHandler(new SocketsHttpHandler {
     private volatile Exception? _failure;
     private int _records;
 
-    /// <summary>As <see cref="IFlowSink.SendAsync"/> throws it; null if the collector has taken all records.</summary>
+    /// <summary>The exception for <see cref="IFlowSink.SendAsync"/> to throw; null if the collector accepted all records.</summary>
     public Exception? Failure => _failure;
 
     public void Begin(int records) => (_records, _failure) = (records, new IOException("the collector did not answer"));

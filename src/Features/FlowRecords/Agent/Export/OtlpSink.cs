@@ -49,13 +49,13 @@ internal sealed class OtlpSink : IFlowSink
 
     public void Dispose()
     {
-        // The agent's stop does not wait for a collector.
+        // Agent shutdown does not wait for the collector.
         _processor.Shutdown(0);
         _factory.Dispose();
         _outcome.Dispose();
     }
 
-    /// <summary>With the names of OpenTelemetry's semantic conventions where they have one.</summary>
+    /// <summary>Uses the names from OpenTelemetry's semantic conventions where they exist.</summary>
     private static List<KeyValuePair<string, object?>> AttributesOf(TrafficRecord record)
     {
         var (flow, counts) = (record.Flow, record.Counts);
