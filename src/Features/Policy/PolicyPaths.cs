@@ -1,14 +1,14 @@
 namespace Fabric.Policy;
 
-/// <summary>The routes of policies on the admin socket.</summary>
+/// <summary>The policy routes on the admin socket.</summary>
 public static class PolicyPaths
 {
     /// <summary>Takes <c>at</c>: a past moment, as <c>--at</c> of the command does.</summary>
     public const string Policies = "/v1/policies";
 
     /// <summary>
-    /// For other agents: takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c>; answers <see cref="PolicyPeersLine"/>s (NDJSON)
-    /// without end.
+    /// For other agents. Takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c>. Returns an endless stream of
+    /// <see cref="PolicyPeersLine"/>s (NDJSON).
     /// </summary>
     public const string PolicyPeers = "/v1/policy-peers";
 
@@ -19,8 +19,8 @@ public static class PolicyPaths
     public const string Connections = "/v1/connections";
 
     /// <summary>
-    /// By POST, though it changes nothing: it takes policies as its body, as JSON, <c>delete</c> once for each policy that would be deleted, and
-    /// <c>namespace</c> for those that name none; and answers a <see cref="PolicyTestAnswer"/>.
+    /// Uses POST, although it changes nothing. Takes policies as a JSON body, <c>delete</c> once for each policy that would be deleted, and
+    /// <c>namespace</c> for policies that specify none. Returns a <see cref="PolicyTestAnswer"/>.
     /// </summary>
     public const string TestPolicies = "/v1/policies/test";
 }

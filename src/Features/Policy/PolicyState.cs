@@ -6,9 +6,9 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>What the policies of the cluster mean for this node's pods: the fold over the node's <see cref="PoliciesChanged"/>.</summary>
+/// <summary>The policies that apply to this node's pods: the fold over the node's <see cref="PoliciesChanged"/> events.</summary>
 /// <param name="SequenceNr">
-/// The last event that is in it. If the node has observed later ones, a release that knows no policies has folded them, and the rest is out of date.
+/// The last included event. If the node has observed later ones, a release without policy support folded them, and this state is out of date.
 /// </param>
 /// <param name="Sets">The addresses that rules name, by the sets' names.</param>
 /// <param name="Pods">By <see cref="PodPolicies.Key"/>.</param>
@@ -28,10 +28,10 @@ public sealed record PolicyState(
     [JsonIgnore]
     public RecentMembers? Recent { get; private init; }
 
-    /// <summary>Whether the cluster's policies have been read. Until then, one that is not known may select a pod that is not in <see cref="Pods"/>.</summary>
+    /// <summary>Whether the cluster's policies have been read. Until then, an unknown policy may select a pod that is not in <see cref="Pods"/>.</summary>
     public bool AreRead { get; init; }
 
-    /// <summary>Whether the cluster had any policy when that was last known.</summary>
+    /// <summary>Whether the cluster had any policy when the policies were last read.</summary>
     public bool AnyExist { get; init; }
 
     [JsonIgnore]
@@ -68,7 +68,7 @@ public static class PolicyStateSlice
 {
     extension(NodeState state)
     {
-        /// <summary>What the cluster's policies mean for this node's pods.</summary>
+        /// <summary>The policies that apply to this node's pods.</summary>
         public PolicyState Policies => state.Slice<PolicyState>();
     }
 }

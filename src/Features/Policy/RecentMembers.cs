@@ -3,14 +3,14 @@ using System.Collections.Immutable;
 namespace Fabric.Policy;
 
 /// <summary>
-/// The latest changes of the sets that rules name. Whoever knows an earlier state learns from them which members may differ, without a walk over
-/// sets that may have as many members as the cluster has pods.
+/// The latest changes of the peer sets. A caller with an earlier state can find the members that may differ, without scanning sets that may have as many
+/// members as the cluster has pods.
 /// </summary>
 public sealed class RecentMembers
 {
     private const int MaxSteps = 64;
 
-    // Many new members cost more to keep than to find again.
+    // A larger change costs more to store than to recompute.
     private const int MaxMembers = 1000;
 
     private readonly ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> _before;
@@ -31,7 +31,7 @@ public sealed class RecentMembers
         : change.Sets.Sum(s => s.Added.Length + s.Removed.Length) > MaxMembers ? null
         : new RecentMembers(before, change);
 
-    /// <summary>The members of a set that have come or gone since a state with these sets, and maybe others; null: that is too long ago.</summary>
+    /// <summary>A superset of the members that were added to or removed from a set since the state with these sets; null if that state is too old.</summary>
     public IReadOnlyCollection<PolicyPeer>? TouchedSince(ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets, string set)
     {
         var touched = new HashSet<PolicyPeer>();

@@ -5,15 +5,15 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>A NetworkAttachmentDefinition (k8s.cni.cncf.io/v1), by which Multus attaches pods to further networks: only read.</summary>
+/// <summary>A NetworkAttachmentDefinition (k8s.cni.cncf.io/v1), which Multus uses to attach pods to secondary networks. Read-only.</summary>
 internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spec = null) : IApiObject
 {
     public static ResourceKind<AttachmentObject> Resource { get; } = new("k8s.cni.cncf.io", "v1", "NetworkAttachmentDefinition",
         "network-attachment-definitions", IsNamespaced: true, AttachmentJson.Default.AttachmentObject);
 
     /// <summary>
-    /// The virtual network to which its CNI configuration leads, or for the type <c>ovs</c> the <see cref="UserBridgePort.PolicyNetwork"/>; null: neither, or
-    /// it can't be read.
+    /// The virtual network that its CNI configuration attaches to, or the <see cref="UserBridgePort.PolicyNetwork"/> for the type <c>ovs</c>. Null if it is
+    /// neither, or if the configuration can't be parsed.
     /// </summary>
     public NetworkName? Network()
     {
@@ -21,7 +21,7 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
         {
             using var json = JsonDocument.Parse(Spec?.Config ?? "{}");
             var root = json.RootElement;
-            // Multus gives a configuration without a name its object's.
+            // If the configuration has no name, Multus uses the object's name.
             var name = TextOf(root, "name") is { Length: > 0 } given ? given : Metadata.Name;
             return Of(root, name) ?? (root.TryGetProperty("plugins", out var plugins) && plugins.ValueKind == JsonValueKind.Array
                 ? plugins.EnumerateArray().Select(plugin => Of(plugin, name)).FirstOrDefault(n => n is not null)

@@ -8,12 +8,12 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// Logs what policies drop, with names: the first packet of a kind at once, and once a minute how many more there were. Packets of a kind have the same ends
-/// and the same port.
+/// Logs the packets that policies drop, with pod and node names: the first packet of each kind immediately, then a count once a minute. Packets of one kind
+/// have the same source, destination and port.
 /// </summary>
 /// <remarks>
-/// In a flood, only as many packets come here as the pipeline's meter lets through, and only so many kinds are named: what counts all are the
-/// flows. Lives on the event loop, except <see cref="Take"/>.
+/// During a flood, the pipeline's meter limits the packets that arrive here, and the number of logged kinds is capped. Only the flow counters count every
+/// drop. Lives on the event loop, except <see cref="Take"/>.
 /// </remarks>
 internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog log) : IAgentPart
 {
@@ -33,12 +33,12 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     private int _unnamed;
     private int _waiting;
 
-    /// <summary>Asks a node which of its pods has an address in a network, where null is the default one. The answer null: none.</summary>
+    /// <summary>Asks a node which of its pods has an address in a network (null for the default network). Returns null if none has.</summary>
     public Func<NodeName, NetworkName?, IpAddress, CancellationToken, Task<string?>>? PodAt { get; init; }
 
     public bool BeginsAtOnce => true;
 
-    /// <summary>Takes a dropped packet, on any thread. It never waits: if too many have not been looked at, this one is forgotten.</summary>
+    /// <summary>Accepts a dropped packet, on any thread. Never blocks: if too many packets are queued, this one is discarded.</summary>
     public void Take(PacketIn packet)
     {
         if (Interlocked.Increment(ref _waiting) <= MaxWaiting)
@@ -65,7 +65,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         }
     }
 
-    /// <summary>Logs how many more there were, until cancelled.</summary>
+    /// <summary>Logs the counts of further drops until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         _running = cancellationToken;
@@ -96,7 +96,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         log.Dropped(kind.Connection.Service, source, destination, Names.Of(kind.Direction), reason, more);
     }
 
-    /// <summary>Why it was dropped; null if nothing is known of the pod, or not any more.</summary>
+    /// <summary>Why the packet was dropped; null if the pod is unknown or no longer known.</summary>
     private PolicyVerdict? Judge(Kind kind)
     {
         var state = now();
@@ -104,7 +104,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         if (PodHere(own, kind.Network) is not { } pod
             || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(kind.Network))) is not { } policies)
             return null;
-        // A judge remembers the sets that it has looked into.
+        // An evaluator caches the sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
             _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
         return new ServiceEvaluator(evaluator.Judge, state.Bridge.Configured).Evaluate(policies, kind.Direction, kind.Connection);
@@ -135,7 +135,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The address says enough.
+            // The address alone is good enough.
             return null;
         }
     }

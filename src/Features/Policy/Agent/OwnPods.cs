@@ -6,16 +6,16 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>This node's pods as policies see them: labels and ports as the API has them, addresses as the node itself gave them.</summary>
+/// <summary>This node's pods as policies see them: labels and ports from the API, addresses as the node assigned them.</summary>
 /// <remarks>
-/// A pod stays known as long as the API or the node has it. A container may outlive its Pod, and a Pod its container: finalizers keep the object, which still
-/// names an address that is another pod's by then. The API learns of a new pod's address later than its first packets need it. Lives on the event loop.
+/// A pod stays known as long as the API or the node has it. A container may outlive its Pod, and a Pod its container: finalizers keep the object, which
+/// still lists an address that has since been reassigned. The API learns a new pod's address too late for its first packets. Lives on the event loop.
 /// </remarks>
 /// <param name="set">Called with each pod that is new or has changed.</param>
-/// <param name="remove">Called with namespace and name of each that is gone.</param>
+/// <param name="remove">Called with the namespace and name of each removed pod.</param>
 internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<string, string> remove)
 {
-    /// <summary>So long a pod may take from the question for its labels to its port.</summary>
+    /// <summary>The maximum time from the request for a pod's labels to the creation of its port.</summary>
     private static readonly TimeSpan AttachesTimeout = Port.AttachWithin + TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string Namespace, string Name), Own> _pods = [];
@@ -27,10 +27,10 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
         /// <summary>Null while the labels are not known.</summary>
         public PodSummary? Note { get; init; }
 
-        /// <summary>Whether the labels are to be asked for all the same.</summary>
+        /// <summary>Whether the labels are a placeholder and must still be requested.</summary>
         public bool IsGuess { get; init; }
 
-        /// <summary>Whether the API's watch has it.</summary>
+        /// <summary>Whether the pod is in the API watch.</summary>
         public bool IsWatched { get; init; }
 
         public bool IsAttached { get; init; }
@@ -38,10 +38,10 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
         /// <summary>On the default network; empty while it has no port there.</summary>
         public ImmutableArray<IpAddress> Addresses { get; init; } = [];
 
-        /// <summary>When somebody last asked for it.</summary>
+        /// <summary>When the pod was last requested.</summary>
         public long? AskedAt { get; init; }
 
-        /// <summary>What follows from the rest; null while the labels are not known.</summary>
+        /// <summary>Derived from the other properties; null while the labels are not known.</summary>
         public PodInfo? Seen { get; init; }
     }
 
@@ -60,24 +60,24 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     public bool Knows(PodRef pod) =>
         _pods.GetValueOrDefault((pod.Namespace, pod.Name)) is { IsGuess: false, Note: { } note } && note.IsFor(pod);
 
-    /// <summary>The watch has brought a pod.</summary>
+    /// <summary>The watch has delivered a pod.</summary>
     public void Watched(PodSummary note) =>
         Put((note.Namespace, note.Name), own => own with { Note = note, IsGuess = false, IsWatched = !note.HasEnded });
 
-    /// <summary>The watch no longer has it.</summary>
+    /// <summary>The pod has left the watch.</summary>
     public void Unwatched(string ns, string name)
     {
         if (_pods.ContainsKey((ns, name)))
             Put((ns, name), own => own with { IsWatched = false });
     }
 
-    /// <summary>A pod was asked for, because it is to be attached.</summary>
-    /// <param name="note">Null: the API does not say what it is.</param>
-    /// <param name="isGuess">Whether the note only stands for what is not known yet.</param>
+    /// <summary>Records a pod that was requested because it is about to be attached.</summary>
+    /// <param name="note">Null if the API did not provide the pod.</param>
+    /// <param name="isGuess">Whether the summary is only a placeholder.</param>
     public void Expect(PodRef pod, PodSummary? note, bool isGuess = false) =>
         Put((pod.Namespace, pod.Name), own => own with { Note = note, IsGuess = isGuess, AskedAt = time.GetTimestamp() });
 
-    /// <summary>An attached pod is known now. It may have been detached, or brought by the watch, since it was asked for.</summary>
+    /// <summary>Records the labels of an attached pod. Since the request, it may have been detached or delivered by the watch.</summary>
     public void Learn(PodRef pod, PodSummary note)
     {
         if (Unknown.Any(p => p.Namespace == pod.Namespace && p.Name == pod.Name))
@@ -91,7 +91,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
             Put(key, own => own);
     }
 
-    /// <summary>Compares with the node's ports. The same ports cost nothing.</summary>
+    /// <summary>Syncs with the node's ports. Costs nothing if they are unchanged.</summary>
     public void Look(NodeState state)
     {
         if (_blocks != state.PodCidrs)
@@ -134,7 +134,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
             set(seen);
     }
 
-    /// <summary>The pod as the API has it, without the addresses that this node gives to pods: the ports say who has those.</summary>
+    /// <summary>The pod from the API, without the addresses that this node assigns: the ports determine who owns those.</summary>
     private PodInfo? See(Own own) => own.Note?.Seen is not { } seen ? null : seen with
     {
         Addresses = own.Addresses.IsEmpty ? seen.Addresses.RemoveAll(a => _blocks.Any(b => b.Contains(a))) : own.Addresses,

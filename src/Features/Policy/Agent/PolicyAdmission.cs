@@ -11,41 +11,42 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Finds the labels of a pod that is being attached, and closes the pod while it is not known which policies select it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="hear">Receives a change of what policies mean here, with its reason.</param>
-/// <param name="report">Receives each pod that is closed, with a sentence for people.</param>
+/// <param name="hear">Receives a change to this node's policies, with its reason.</param>
+/// <param name="report">Receives each closed pod, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
     IKubernetesApi api, OwnPods own, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> hear,
     Action<PodRef, string> report, TimeProvider time, AgentLog log)
 {
-    /// <summary>How long an ADD waits to learn what selects its pod.</summary>
+    /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
     private static readonly TimeSpan KnowTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Raised when something may have become known.</summary>
+    /// <summary>Raised when new information may be available.</summary>
     private readonly ChangeSignal _changed = new();
 
-    /// <summary>Pods that were to be attached before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
+    /// <summary>Pods whose ADD arrived before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
     private readonly SortedDictionary<string, PodRef> _early = new(StringComparer.Ordinal);
 
-    /// <summary>Whom each policy selects.</summary>
+    /// <summary>The pods that each policy selects.</summary>
     private readonly Dictionary<PolicyRef, PodScope> _subjects = [];
 
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a pod was closed since the API last answered for one.</summary>
+    /// <summary>Whether a pod was closed since the API last answered a pod request.</summary>
     private bool _isClosing;
 
     /// <summary>Whether all policies, namespaces and pods of the node have been read once.</summary>
     public bool IsKnown { get; private set; }
 
     /// <summary>
-    /// An agent with the roles of a release that knew no policies goes on like that one, and says so. One that has read them once holds to what it knows.
+    /// An agent with the RBAC roles of a release without policy support behaves like that release, and reports this. An agent that has read the policies
+    /// once keeps enforcing them.
     /// </summary>
     public bool IsWithoutRights => !journal.State.AreRead && objects.AreForbidden;
 
     /// <summary>Completes once the pod's labels are known or do not matter, or the pod is closed.</summary>
     public async ValueTask AdmitAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        // What holds for an attached pod holds for its further interfaces, and for a repeated ADD.
+        // The decision for an attached pod also applies to its additional interfaces, and to a repeated ADD.
         if (own.IsAttached(pod) || IsKnown && own.Knows(pod))
             return;
         if (!MaySelect(pod.Namespace))
@@ -54,7 +55,7 @@ internal sealed class PolicyAdmission(
             Close(pod, why);
     }
 
-    /// <summary>Called when something may have become known.</summary>
+    /// <summary>Called when new information may be available.</summary>
     public void Recheck() => _changed.Raise();
 
     public void Know()
@@ -79,7 +80,7 @@ internal sealed class PolicyAdmission(
 
     public void Forget(string ns, string name) => _early.Remove(PodPolicies.KeyOf(ns, name, null));
 
-    /// <summary>The closed pods, and no others: all else that the journal has holds until it can be compared.</summary>
+    /// <summary>A change with only the closed pods. Everything else in the journal stays in effect until it can be compared.</summary>
     public PoliciesChanged ChangeWhileUnknown(PolicyState state)
     {
         ImmutableArray<PodPolicies> closed =
@@ -90,13 +91,13 @@ internal sealed class PolicyAdmission(
         return new PoliciesChanged(NobodyKnows(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
     }
 
-    /// <summary>Whether there may be a policy for a pod of the namespace, whatever its labels are. What was true last counts.</summary>
+    /// <summary>Whether a policy may select a pod in the namespace, regardless of the pod's labels. Uses the last known state.</summary>
     private bool MaySelect(string ns) => IsKnown
         ? _subjects.Values.Any(s => s.Namespace is { } only ? only == ns
             : !_namespaces.TryGetValue(ns, out var labels) || s.Namespaces.Matches(NamespaceLabels.Of(ns, labels)))
         : !journal.State.AreRead || journal.State.AnyExist;
 
-    /// <summary>Takes the pod for one without labels until they are known, because no policy asks for them.</summary>
+    /// <summary>Treats the pod as unlabelled until its labels are known, because no policy depends on them.</summary>
     private void Guess(PodRef pod)
     {
         if (!own.Knows(pod))
@@ -130,11 +131,12 @@ internal sealed class PolicyAdmission(
         }
     }
 
-    /// <summary>Asks the API for a pod that its watch does not have.</summary>
+    /// <summary>Gets a pod that is missing from the watch directly from the API.</summary>
     /// <remarks>
-    /// Containers may have no Pod: it was deleted, or Kubernetes never had it. Then it is judged as a pod without labels, because policies select Pods.
+    /// A container may have no Pod, because the Pod was deleted or never existed. It is then evaluated as a pod without labels, because policies select
+    /// Pods.
     /// </remarks>
-    /// <exception cref="KubernetesException">It does not answer.</exception>
+    /// <exception cref="KubernetesException">The API does not respond.</exception>
     private async Task<PodSummary> AskAsync(PodRef pod, CancellationToken cancellationToken)
     {
         PodSummary? note = null;
@@ -144,7 +146,7 @@ internal sealed class PolicyAdmission(
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
-            // There is none.
+            // The Pod does not exist.
         }
         _isClosing = false;
         return note?.IsFor(pod) == true ? note : PodSummary.Without(pod);
@@ -172,8 +174,8 @@ internal sealed class PolicyAdmission(
     private static string NobodyKnows(string pods) => $"it is not known which policies select pod {pods}";
 
     /// <summary>
-    /// Asks for attached pods whose labels are not known, until they are. As a rule the watch brings them first, but it has nothing of a container without
-    /// a Pod.
+    /// Requests attached pods with unknown labels until the labels are known. The watch usually delivers them first, but it never reports a container
+    /// without a Pod.
     /// </summary>
     public async Task AskForUnknownAsync(KnownPods known, Action learned, CancellationToken cancellationToken)
     {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>An agent with policies off needs it too, to remove what an earlier one enforced.</summary>
+/// <summary>An agent with policies turned off also needs this feature, to remove the rules that a previous agent enforced.</summary>
 public sealed class PolicyAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => PolicyOptions.Specs;

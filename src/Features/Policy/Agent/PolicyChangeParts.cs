@@ -2,19 +2,19 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Divides a large change into several events, so that none keeps the journal and its readers busy for long. Pure.</summary>
+/// <summary>Splits a large change into several events, so that none blocks the journal and its readers for long. Pure.</summary>
 /// <remarks>
-/// What rules name comes before them, and rules before the pods that they judge; what nobody needs any more goes last. So each part by itself allows
-/// nothing that neither the state before nor the one after the change allows.
+/// Sets come before the rules that name them, rules come before the pods that they apply to, and unused items are removed last. As a result, no
+/// intermediate state allows traffic that both the old and the new state forbid.
 /// </remarks>
 internal static class PolicyChangeParts
 {
-    /// <summary>About the size of an event's JSON.</summary>
+    /// <summary>The approximate maximum size of an event's JSON.</summary>
     public const int MaxBytes = 64 * 1024;
 
     private const int PeersTogether = 256;
 
-    /// <returns>Changes that are together the same, in their order; none for an empty one.</returns>
+    /// <returns>An ordered sequence of changes with the same combined effect; empty for an empty change.</returns>
     public static IEnumerable<PoliciesChanged> Of(PoliciesChanged change, int mostBytes = MaxBytes)
     {
         if (change.IsEmpty)
@@ -31,7 +31,7 @@ internal static class PolicyChangeParts
             part = add(part);
             size += bytes;
         }
-        // Only with the last one everything has been read.
+        // The policies count as read only after the last part.
         yield return part with { AreRead = change.AreRead, AnyExist = change.AnyExist };
     }
 
@@ -41,12 +41,12 @@ internal static class PolicyChangeParts
     {
         foreach (var set in change.Sets)
         {
-            // A set that is new may be empty.
+            // A new set may be empty.
             if (set.Added.IsEmpty && set.Removed.IsEmpty)
                 yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
             var removed = set.Removed.Chunk(PeersTogether).Select(peers => Piece(peers, part => With(part, set.Set, [], [.. peers])));
             var added = set.Added.Chunk(PeersTogether).Select(peers => Piece(peers, part => With(part, set.Set, [.. peers], [])));
-            // One more peer of a rule allows more; one more endpoint of a Service must be allowed too.
+            // Adding a peer to a rule allows more, but adding a Service endpoint allows less, because that endpoint must be allowed too.
             foreach (var piece in ServiceSets.Contain(set.Set) ? added.Concat(removed) : removed.Concat(added))
                 yield return piece;
 

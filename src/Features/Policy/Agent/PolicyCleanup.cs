@@ -5,7 +5,7 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>In place of <see cref="PolicyFollower"/> where no policies are followed: pods that an earlier agent isolated are free again.</summary>
+/// <summary>Replaces <see cref="PolicyFollower"/> when policies are off, and lifts the isolation that a previous agent applied to pods.</summary>
 internal sealed class PolicyCleanup(NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time) : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)

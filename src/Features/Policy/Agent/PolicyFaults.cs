@@ -6,11 +6,9 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Says on policies what is wrong with them: by an Event, and on a ClusterNetworkPolicy by a condition too.</summary>
-/// <remarks>
-/// All agents find the same, so only the one with the singletons says it. Lives on the event loop.
-/// </remarks>
-/// <param name="isSpeaker">Whether this agent is the one to say it.</param>
+/// <summary>Reports errors in a policy as an Event, and for a ClusterNetworkPolicy also as a condition.</summary>
+/// <remarks>All agents find the same errors, so only the leader reports them. Lives on the event loop.</remarks>
+/// <param name="isSpeaker">Whether this agent reports the errors.</param>
 internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool> isSpeaker, TimeProvider time, AgentLog log)
 {
     public const string Reason = "FabricPolicyFault";
@@ -21,24 +19,24 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
     private readonly Dictionary<PolicyRef, (string Uid, long Generation)> _said = [];
     private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
-    /// <summary>What is wrong now, in the policies' order.</summary>
+    /// <summary>The current errors, sorted by policy.</summary>
     public ImmutableArray<PolicyFaultEntry> All { get; private set; } = [];
 
-    /// <param name="note">Null: the policy is gone.</param>
+    /// <param name="note">Null if the policy was deleted.</param>
     public void Heard(PolicyRef policy, PolicySummary? note)
     {
         var had = _policies.GetValueOrDefault(policy)?.Definition.Problems.Length > 0;
         _policies.Remove(policy);
         if (note is null)
             _said.Remove(policy);
-        // A ClusterNetworkPolicy's condition also says that nothing is wrong.
+        // A ClusterNetworkPolicy also gets a condition when it has no errors.
         else if (note.Definition.Problems.Length > 0 || policy.Kind == ClusterNetworkPolicyObject.Resource.Kind)
             _policies[policy] = note;
         if (had || note?.Definition.Problems.Length > 0)
             All = [.. _policies.SelectMany(p => p.Value.Definition.Problems.Select(f => new PolicyFaultEntry(p.Key, f.Field, f.Value, f.Message)))];
     }
 
-    /// <summary>Says what is wrong until cancelled.</summary>
+    /// <summary>Reports errors until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
         _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
 
@@ -57,7 +55,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
             {
-                // The policy is gone, or its definition has no such status: the watch tells of any change.
+                // The policy was deleted, or its CRD has no such status. The watch reports any further change.
                 _said[policy] = (note.Uid, note.Generation);
             }
             catch (KubernetesException e)
@@ -86,7 +84,7 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
         await api.PatchAsync(PolicyStatusObject.Resource, null, policy.Name, PolicyStatusObject.Patch(policy.Name, condition), "status", cancellationToken);
     }
 
-    /// <summary>All that is wrong with a policy.</summary>
+    /// <summary>All errors of a policy.</summary>
     public static string Sentence(PolicyDefinition policy) => string.Join("; ", policy.Problems.Select(p => $"{p}"));
 
     private static string ApiVersionOf(string kind) => kind == NetworkPolicyObject.Resource.Kind ? NetworkPolicyObject.Resource.ApiVersion

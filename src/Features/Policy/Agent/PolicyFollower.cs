@@ -13,27 +13,27 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Keeps the journal's <see cref="PolicyState"/> equal to what the cluster's policies mean for this node's pods.</summary>
+/// <summary>Keeps the journal's <see cref="PolicyState"/> in sync with the cluster's policies for this node's pods.</summary>
 /// <remarks>
 /// <para>
-/// The flows follow from the journal, so what was true last holds without the API and after a restart. Nothing is compared before the API has told all
-/// policies, namespaces and pods of the node once: what has not been read yet would look like what is gone.
+/// The flows derive from the journal, so the last known policies stay in effect without the API and after a restart. Nothing is compared until all
+/// policies, namespaces and pods of the node have been read once, because unread objects would look deleted.
 /// </para>
 /// <para>Lives on the event loop.</para>
 /// </remarks>
 public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 {
-    /// <summary>The reason of the Event on a pod that is closed because nobody can say what selects it.</summary>
+    /// <summary>The reason of the Event on a pod that is closed because its policies are unknown.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a change waits for the members of sets that it names first.</summary>
+    /// <summary>How long a change waits for the members of the sets that it introduces.</summary>
     private static readonly TimeSpan MembersTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The same while pods are attached of which the journal does not know what selects them, because it was lost. Their flows of before still hold, and
-    /// the agent may have to watch all pods itself first.
+    /// The same timeout when pods are attached but their policies are unknown because the journal was lost. Their previous flows still apply, and the agent
+    /// may first have to watch all pods itself.
     /// </summary>
     private static readonly TimeSpan LostMembersTimeout = SharedPeers.FirstWithin + TimeSpan.FromSeconds(3);
 
@@ -55,7 +55,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private ImmutableSortedSet<PeerSelector> _followed = [];
 
-    /// <summary>Those of <see cref="_followed"/> that came last, and when.</summary>
+    /// <summary>The most recently added selectors in <see cref="_followed"/>, and when they were added.</summary>
     private ImmutableSortedSet<PeerSelector> _newest = [];
 
     private long _followedAt;
@@ -63,18 +63,18 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Changes that are in the journal, and whose flows are not confirmed yet.</summary>
     private readonly Queue<(long Ordering, long Since)> _unconfirmed = [];
 
-    /// <summary>The state whose nodes the policies know.</summary>
+    /// <summary>The state from which the policies last received the nodes.</summary>
     private NodeState _seen = NodeState.Initial;
 
-    /// <summary>What the journal has not taken yet.</summary>
+    /// <summary>The step that is not journalled yet.</summary>
     private ReceivedPolicies.Step? _next;
 
     private long _written;
     private string? _fault;
 
-    /// <param name="fold">Loaded.</param>
-    /// <param name="others">Who knows the peers if this agent has not got the singletons; null: nobody, so it watches all pods itself.</param>
-    /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+    /// <param name="fold">Must be loaded.</param>
+    /// <param name="others">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
+    /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeFold fold, IEntityHost host, IPeerSource? others, TimeProvider time,
         AgentLog log, Func<double> jitter)
     {
@@ -102,16 +102,16 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         pods.Gone += (ns, name) => _own.Unwatched(ns, name);
     }
 
-    /// <summary>Receives each pod that is closed because nobody can say what selects it, with a sentence for people.</summary>
+    /// <summary>Receives each pod that is closed because its policies are unknown, with a human-readable message.</summary>
     public Action<PodRef, string>? Closed { get; init; }
 
-    /// <summary>Whether the cluster's singletons run on this node. It speaks for all agents.</summary>
+    /// <summary>Whether this node is the leader, which reports on behalf of all agents.</summary>
     public Func<bool> IsSingleton { get; init; } = () => false;
 
     /// <summary>Receives the time from a change to the confirmation of its flows.</summary>
     public Action<TimeSpan>? Applied { get; init; }
 
-    /// <summary>Tells other agents of the peers.</summary>
+    /// <summary>Serves the peers to other agents.</summary>
     internal SharedPeers Peers => _peers;
 
     public AuditedPolicies Audited() => _policies.Audited();
@@ -129,10 +129,10 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     public bool HasSynced => _fold.State.Policies.AreRead;
 
     /// <summary>
-    /// Completes once the journal has the pod's policies, so that they apply from its first packet on. A known pod that no policy selects is answered at
-    /// once. If it can't be known within about two seconds what selects the pod, it is isolated until that is known.
+    /// Completes once the journal has the pod's policies, so that they apply from its first packet. Completes immediately for a known pod that no policy
+    /// selects. If the pod's policies can't be determined within about two seconds, it is isolated until they are known.
     /// </summary>
-    /// <returns>Why the pod can't be attached now; or null.</returns>
+    /// <returns>Why the pod can't be attached now, or null.</returns>
     public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
     {
         _own.Look(_fold.State);
@@ -152,7 +152,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    /// <summary>Tells how far ports and flows follow the journal.</summary>
+    /// <summary>Reports the journal position up to which ports and flows are reconciled.</summary>
     public void Reconciled(long ordering)
     {
         while (_unconfirmed.TryPeek(out var change) && change.Ordering <= ordering)
@@ -164,8 +164,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
-    /// <summary>Frees all pods, for an agent that is told not to follow policies after one that did.</summary>
-    /// <param name="fold">Loaded.</param>
+    /// <summary>Removes all pods' policies, for an agent with policies turned off that replaces one that enforced them.</summary>
+    /// <param name="fold">Must be loaded.</param>
     public static async Task ForgetAsync(NodeName node, NodeFold fold, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
     {
         var journal = WriterOf(host, fold, node);
@@ -200,7 +200,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         var (stream, stored) = (PoliciesChanged.Stream(node), fold.State.Policies);
         return new(host, fold, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
         {
-            // If the node has observed later changes than the fold knows, a release without policies has run since, and has kept nothing of them.
+            // If the node has observed later changes than the fold contains, a release without policy support ran in between and discarded them.
             State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= fold.State.Observed.GetValueOrDefault(stream) },
         };
     }
@@ -213,7 +213,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             _admission.Recheck();
             _own.Look(_fold.State);
             LookAtNodes();
-            // Labels that are not known would look as if nothing selected the pod.
+            // With unknown labels, it would look as if no policy selected the pod.
             if (!_admission.IsKnown && _objects.HaveSynced && _known.All is not null && !_own.Unknown.Any())
             {
                 _admission.Know();
@@ -241,7 +241,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    /// <summary>A new rule would let nobody through until its sets have members, so it waits for them a moment.</summary>
+    /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
         var within = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersTimeout : MembersTimeout;
@@ -268,7 +268,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             yield return unknown;
     }
 
-    /// <summary>Why it is not known, or may have changed, which Services have endpoints outside of the pods' addresses; or null.</summary>
+    /// <summary>Why the list of Services with endpoints outside the pod network is unknown or may be stale, or null.</summary>
     private string? WithoutServices
     {
         get
@@ -336,7 +336,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         Hear($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
     }
 
-    /// <summary>The tunnels lead to all other nodes.</summary>
+    /// <summary>Reads the nodes from the tunnels, because every other node has one.</summary>
     private void LookAtNodes()
     {
         var (before, now) = (_seen, _fold.State);
@@ -347,7 +347,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         Hear(because, policies => policies.SetNodes(nodes));
     }
 
-    /// <summary>Something has changed that may change what policies mean here.</summary>
+    /// <summary>Queues a change that may affect the policies on this node.</summary>
     private void Hear(string because, Action<NodePolicies> change)
     {
         _policies.Hear(because, _time.GetTimestamp(), change);
@@ -356,7 +356,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     private void Follow()
     {
-        // Services that are known already bring their endpoints to follow.
+        // Services that are already known add their endpoints to the followed sets.
         while (!ReferenceEquals(_followed, _policies.Followed))
         {
             var @new = _policies.Followed.Except(_followed);

@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Follows the cluster's policies and namespaces. Lives on the event loop.</summary>
+/// <summary>Watches the cluster's policies and namespaces. Lives on the event loop.</summary>
 /// <remarks>
-/// These are few and change seldom, so each agent has them all. A cluster may lack the kinds ClusterNetworkPolicy and MultiNetworkPolicy, which come with
-/// definitions of their own.
+/// They are few and rarely change, so each agent has all of them. A cluster may lack the kinds ClusterNetworkPolicy and MultiNetworkPolicy, which need
+/// their own CRDs.
 /// </remarks>
 internal sealed class PolicyObjects
 {
@@ -19,9 +19,9 @@ internal sealed class PolicyObjects
     private readonly Informer<AttachmentObject, AttachmentObject> _attachments;
     private readonly Informer<NamespaceObject, NamespaceSummary> _namespaces;
 
-    /// <param name="policy">Called with each policy that has come, and with null for one that is gone.</param>
-    /// <param name="ns">The same with a namespace.</param>
-    /// <param name="attachment">Called with a network attachment's name and the virtual network to which it leads; null: none.</param>
+    /// <param name="policy">Called with each added or changed policy, and with null for a deleted one.</param>
+    /// <param name="ns">The same for namespaces.</param>
+    /// <param name="attachment">Called with a network attachment's name and its virtual network, or null if it has none.</param>
     public PolicyObjects(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
         Action<string, NamespaceSummary?> ns, Action<string, NetworkName?> attachment)
     {
@@ -61,19 +61,19 @@ internal sealed class PolicyObjects
     public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces =>
         _namespaces.Objects.Select(n => KeyValuePair.Create(n.Key.Name, n.Value.Labels));
 
-    /// <summary>Whether all have been read once that the agent may read.</summary>
+    /// <summary>Whether every kind that the agent is permitted to read has been read once.</summary>
     public bool HaveSynced => _policies.HasSynced && _namespaces.HasSynced
         && (_clusterPolicies.HasSynced || IsForbidden(_clusterPolicies.Fault)) && (_multiPolicies.HasSynced || IsForbidden(_multiPolicies.Fault))
         && (_multiPolicies.Objects.IsEmpty || _attachments.HasSynced || IsForbidden(_attachments.Fault));
 
-    /// <summary>Whether the agent may not read policies at all, as with the roles of a release that knew none.</summary>
+    /// <summary>Whether the agent lacks permission to read policies, as with the RBAC roles of a release without policy support.</summary>
     public bool AreForbidden => !_policies.HasSynced && IsForbidden(_policies.Fault) || !_namespaces.HasSynced && IsForbidden(_namespaces.Fault);
 
-    /// <summary>Why the API does not answer for policies; or null.</summary>
+    /// <summary>Why policies can't be read from the API, or null.</summary>
     public string? Fault => (_policies.Fault ?? _namespaces.Fault ?? _clusterPolicies.Fault ?? _multiPolicies.Fault ?? _attachments.Fault)?.Message;
 
-    /// <summary>Follows them until cancelled.</summary>
-    /// <param name="changed">Called after each change, also of <see cref="HaveSynced"/> and <see cref="Fault"/>.</param>
+    /// <summary>Watches the objects until cancelled.</summary>
+    /// <param name="changed">Called after each change, including changes of <see cref="HaveSynced"/> and <see cref="Fault"/>.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
         await TaskGroup.RunAsync(term =>
@@ -85,7 +85,7 @@ internal sealed class PolicyObjects
             ], cancellationToken);
     }
 
-    /// <summary>Only MultiNetworkPolicies need them.</summary>
+    /// <summary>Only MultiNetworkPolicies need network attachments.</summary>
     private async Task FollowAttachmentsAsync(CancellationToken cancellationToken)
     {
         await _multiPolicies.Changed.UntilAsync(() => !_multiPolicies.Objects.IsEmpty, cancellationToken);
@@ -95,11 +95,11 @@ internal sealed class PolicyObjects
     private static bool IsForbidden(KubernetesException? fault) => fault?.Fault == ApiFault.Forbidden;
 }
 
-/// <summary>A policy as it was read, and which object that was.</summary>
+/// <summary>A parsed policy, with the UID and generation of its object.</summary>
 internal sealed record PolicySummary(PolicyDefinition Definition, string Uid, long Generation);
 
-/// <summary>What policies need of a namespace.</summary>
-/// <param name="Problem">What is wrong with its annotation; null: nothing.</param>
+/// <summary>The namespace data that policies need.</summary>
+/// <param name="Problem">The error in its annotations, or null.</param>
 internal sealed record NamespaceSummary(ImmutableSortedDictionary<string, string> Labels, bool LogsDrops, bool IsAudited, PolicyProblem? Problem)
 {
     public static NamespaceSummary Of(NamespaceObject o)

@@ -2,7 +2,7 @@ using Fabric.Agent.Options;
 
 namespace Fabric.Policy.Agent;
 
-/// <param name="IsOn">Whether the cluster's policies hold for this node's pods. Without the Kubernetes API there are none.</param>
+/// <param name="IsOn">Whether the cluster's policies are enforced for this node's pods. Without the Kubernetes API there are none.</param>
 public sealed record PolicyOptions(bool IsOn, LoggedDrops LoggedDrops)
 {
     public static OptionSpec[] Specs =>
@@ -24,7 +24,7 @@ public sealed record PolicyOptions(bool IsOn, LoggedDrops LoggedDrops)
 /// <summary>Which of the packets that policies drop are logged.</summary>
 public enum LoggedDrops
 {
-    /// <summary>Those of isolated pods whose Namespace has an annotation, and those that a ClusterNetworkPolicy with one denies.</summary>
+    /// <summary>Packets of isolated pods in an annotated Namespace, and packets that an annotated ClusterNetworkPolicy denies.</summary>
     Annotated,
 
     All,

@@ -16,7 +16,7 @@ namespace Fabric.Policy.Agent;
 
 internal static class PolicyParts
 {
-    /// <summary>What the cluster's policies mean for this node's pods. An ADD waits until it is known.</summary>
+    /// <summary>Applies the cluster's policies to this node's pods. An ADD waits until its pod's policies are known.</summary>
     public static IServiceCollection AddPolicies(this IServiceCollection services) => services
         .AddPart(s =>
         {
@@ -40,7 +40,7 @@ internal static class PolicyParts
         .AddSingleton(RefusableKind.Of(MultiNetworkPolicyObject.Resource))
         .AddPolicyStatus();
 
-    /// <summary>No policies: what an earlier agent knew of them is forgotten.</summary>
+    /// <summary>Turns policies off, and discards the policy state of a previous agent.</summary>
     public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<PolicyCleanup>().AddPolicyStatus();
 
     private static IServiceCollection AddPolicyStatus(this IServiceCollection services) => services
@@ -53,7 +53,7 @@ internal static class PolicyParts
             Connections = s.GetService<ClusterConnections>(),
         });
 
-    /// <summary>What policies drop, in the agent's log.</summary>
+    /// <summary>Writes the packets that policies drop to the agent's log.</summary>
     public static IServiceCollection AddDropLog(this IServiceCollection services) => services
         .AddPart(s =>
         {

@@ -13,7 +13,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="trials">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
 public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRun? trials) : IAdminRoutes
 {
-    /// <summary>The API server takes objects of 1.5 MiB, and a file may have several.</summary>
+    /// <summary>The API server accepts objects of up to 1.5 MiB, and a file may contain several.</summary>
     private const int MaxPolicyBytes = 8 * 1024 * 1024;
 
     private const string Disabled = "this agent follows no policies: it runs without the Kubernetes API, or with --network-policy off";
@@ -72,7 +72,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         {
             foreach (var line in lines)
                 await request.WriteAsync(line, PolicyAnswerJson.Default.PolicyPeersLine);
-            // The first, empty line says that there will be others.
+            // An initial empty line signals that more lines will follow.
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
         }
@@ -108,11 +108,11 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         }
     }
 
-    /// <summary>The policies in the request's body: one object, or a List of objects, in which others are left out.</summary>
-    /// <exception cref="PolicyTrialException">It is no JSON, or there is something wrong with a policy.</exception>
+    /// <summary>The policies in the request body, which is one object or a List. Objects of other kinds are skipped.</summary>
+    /// <exception cref="PolicyTrialException">The body is not JSON, or a policy is invalid.</exception>
     private static async Task<ImmutableArray<PolicyDefinition>> PoliciesInAsync(HttpContext context, string ns, CancellationToken cancellationToken)
     {
-        // All other requests are without a body.
+        // No other request has a body.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = MaxPolicyBytes;
         try
@@ -122,7 +122,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             if (body.Length == 0)
                 return [];
             using var json = JsonDocument.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
-            // The policies keep parts of it.
+            // The policies keep references into the document.
             var root = json.RootElement.Clone();
             var all = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
                 ? items.EnumerateArray().ToArray() : [root];
@@ -154,8 +154,8 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     }
 }
 
-/// <summary>What the agent knows of policies beside the node's state.</summary>
-/// <param name="Faults">What is wrong with policies, so that a part of them is not applied.</param>
-/// <param name="Conditions">Why the state may be behind the cluster's policies, or let more or less through than they say.</param>
+/// <summary>The agent's policy status in addition to the node state.</summary>
+/// <param name="Faults">Errors in policies that keep parts of them from being applied.</param>
+/// <param name="Conditions">Why the state may lag behind the cluster's policies, or allow more or less traffic than they specify.</param>
 /// <param name="WatchesPods">Whether this agent watches all pods of the cluster.</param>
 public sealed record PolicyFollowerStatus(ImmutableArray<PolicyFaultEntry> Faults, ImmutableArray<string> Conditions, bool WatchesPods);

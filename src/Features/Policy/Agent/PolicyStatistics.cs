@@ -20,12 +20,12 @@ internal sealed class PolicyStatistics(OvsSwitch ovs)
         }
         catch (SwitchException)
         {
-            // The rules are known without it.
+            // The rules can be shown without counters.
             return null;
         }
     }
 
-    /// <summary>They follow from all rules and pods, and between two scrapes of the metrics these are the same as a rule.</summary>
+    /// <summary>Cached, because the counters derive from all rules and pods, which usually do not change between two metrics scrapes.</summary>
     private PolicyCounters CountersFor(NodeState state)
     {
         if (_counters is not { State: var before } || !ReferenceEquals(before.Policies, state.Policies) || !ReferenceEquals(before.Ports, state.Ports)

@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Finds out whether the cluster's Services have addresses of <c>--service-cidr</c>.</summary>
+/// <summary>Checks whether the cluster's Service addresses are within <c>--service-cidr</c>.</summary>
 /// <remarks>
-/// Connections to these addresses are judged after the host has chosen an endpoint. An isolated pod reaches no Service outside, unless a rule allows the
-/// Service's own address.
+/// Connections to these addresses are evaluated after the host has chosen an endpoint. An isolated pod can't reach a Service outside that range, unless a
+/// rule allows the Service's own address.
 /// </remarks>
 internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> given, TimeProvider time, AgentLog log, Func<double> jitter)
 {
@@ -17,10 +17,10 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>What is wrong, or null.</summary>
+    /// <summary>The error, or null.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>Looks again and again until cancelled: ranges can be added.</summary>
+    /// <summary>Checks periodically until cancelled, because ranges can be added.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -32,7 +32,7 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
             }
             catch (KubernetesException)
             {
-                // That the API does not answer is told by others.
+                // An unreachable API is reported elsewhere.
                 wait = RetryAfter;
             }
             await Task.Delay(wait * (1 + jitter()), time, cancellationToken);
@@ -49,7 +49,7 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
             log.Warn(Fault);
     }
 
-    /// <summary>The ranges of Services; or, where the API does not tell them, the address of its own Service.</summary>
+    /// <summary>The Service CIDRs or, if the API does not provide them, the ClusterIP of the <c>kubernetes</c> Service.</summary>
     private async Task<ImmutableArray<Cidr>> ReadAsync(CancellationToken cancellationToken)
     {
         try

@@ -43,7 +43,7 @@ internal sealed class PoliciesCommand
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
         var (_, answer) = await agent.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);
-        // The name may be that of another node's pod.
+        // The name may refer to a pod on another node.
         if (PolicySelection.Of(answer, name) is { Pods: [], Rules: [] } && await Subject.Of(name).FindNodeAsync(agent, cancellationToken) is { } node)
         {
             using var other = new AgentClient(parsed.GetValue(_common.AdminSocket)!, node);

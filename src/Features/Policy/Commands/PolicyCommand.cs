@@ -25,10 +25,10 @@ internal sealed class PolicyCommand(CommonOptions common)
 
     public static Command Make(CommonOptions common, Action<Command, string[]> example) => new PolicyCommand(common).Make(example);
 
-    /// <summary>Turns the arguments of <c>kubectl fabric policy test</c> into those for the agent's node, and reads the files here.</summary>
-    /// <param name="defaultNamespace">Gives the namespace that kubectl apply would take.</param>
-    /// <returns>The policies for standard input; null: the arguments are as they were, because they name no file, or are wrong.</returns>
-    /// <exception cref="CommandException">A file can't be read, or has something invalid.</exception>
+    /// <summary>Converts the arguments of <c>kubectl fabric policy test</c> into arguments for the agent's node, and reads the files locally.</summary>
+    /// <param name="defaultNamespace">Returns the namespace that kubectl apply would use.</param>
+    /// <returns>The policies for standard input; null if the arguments stay unchanged, because they name no file or are invalid.</returns>
+    /// <exception cref="CommandException">A file can't be read or is invalid.</exception>
     public static async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace)
     {
         var common = new CommonOptions();
@@ -77,7 +77,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         if (names.Length == 0 && deleted.Length == 0)
             throw new CommandException(ExitCode.Usage, "name the policies: -f FILE, or --delete NAME");
         var files = await PolicyFiles.ReadAsync(names, ns, cancellationToken);
-        // It asks all nodes in any case.
+        // The agent always queries all nodes.
         using var agent = common.Connect(parsed, asksAll: true);
         var (raw, answer) = await PolicyTestQuestion.AskAsync(agent, files, deleted, ns, cancellationToken);
         if (common.IsJson(parsed))

@@ -6,16 +6,16 @@ using Fabric.CommandLine.Sources;
 
 namespace Fabric.Policy;
 
-/// <summary>The policies in files as kubectl apply takes them.</summary>
+/// <summary>The policies in manifest files, as kubectl apply accepts them.</summary>
 /// <param name="Policies">Each object as JSON.</param>
-/// <param name="Others">The names of objects that are no policies. They stay here: there may be Secrets among them.</param>
+/// <param name="Others">The names of objects that are not policies. These objects are not sent, because they may include Secrets.</param>
 internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, ImmutableArray<string> Others)
 {
     private static readonly string[] s_endings = [".yaml", ".yml", ".json"];
 
     /// <param name="names">Files or folders; - is standard input.</param>
-    /// <param name="ns">The namespace of policies that name none.</param>
-    /// <exception cref="CommandException">A file can't be read, or has something invalid; the message names all of that.</exception>
+    /// <param name="ns">The namespace of policies that specify none.</param>
+    /// <exception cref="CommandException">A file can't be read or is invalid. The message lists all errors.</exception>
     public static async Task<PolicyFiles> ReadAsync(IReadOnlyCollection<string> names, string ns, CancellationToken cancellationToken)
     {
         var reading = new Reading(ns);
@@ -35,8 +35,8 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
     }
 
     /// <summary>The policies in one file's text.</summary>
-    /// <param name="name">The file's, for errors.</param>
-    /// <exception cref="CommandException">It has something invalid, or no policy; the message names all of that.</exception>
+    /// <param name="name">The file name, for error messages.</param>
+    /// <exception cref="CommandException">The text is invalid or contains no policy. The message lists all errors.</exception>
     public static PolicyFiles Read(string name, string text, string ns)
     {
         var reading = new Reading(ns);
@@ -79,7 +79,7 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
         private readonly ImmutableArray<JsonElement>.Builder _policies = ImmutableArray.CreateBuilder<JsonElement>();
         private readonly ImmutableArray<string>.Builder _others = ImmutableArray.CreateBuilder<string>();
 
-        /// <summary>Everything that is invalid, each with its place.</summary>
+        /// <summary>All errors, each with its location.</summary>
         public List<string> Wrong { get; } = [];
 
         public void Add(string place, string text)

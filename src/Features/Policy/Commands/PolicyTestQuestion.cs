@@ -4,16 +4,16 @@ using Fabric.CommandLine.Sources;
 
 namespace Fabric.Policy;
 
-/// <summary>Which connections of all nodes policies would cut if they were applied.</summary>
+/// <summary>Asks which connections on all nodes the policies would cut if they were applied.</summary>
 internal static class PolicyTestQuestion
 {
-    /// <summary>Longer than the agent waits for all others.</summary>
+    /// <summary>Longer than the agent waits for the other agents.</summary>
     private static readonly TimeSpan s_within = TimeSpan.FromMinutes(2);
 
     /// <param name="deleted">Names of policies that would be deleted.</param>
-    /// <param name="ns">The namespace of policies that name none.</param>
-    /// <returns>The agent's answer, as it sent it and decoded.</returns>
-    /// <exception cref="CommandException">Nobody answered, or the answer is an error.</exception>
+    /// <param name="ns">The namespace of policies that specify none.</param>
+    /// <returns>The agent's response, both raw and decoded.</returns>
+    /// <exception cref="CommandException">No agent responded, or the response is an error.</exception>
     public static async Task<(byte[] Body, PolicyTestAnswer Answer)> AskAsync(
         AgentClient agent, PolicyFiles files, IEnumerable<string> deleted, string ns, CancellationToken cancellationToken)
     {

@@ -5,14 +5,14 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Shows people what policies would do to the connections that the nodes know.</summary>
+/// <summary>Prints the effect that policies would have on the recorded connections.</summary>
 internal static class PolicyTestView
 {
     private const int MaxShown = 50;
     private const int MaxRemedies = 3;
     private const int FewPods = 5;
 
-    /// <param name="others">Names of objects that were no policies.</param>
+    /// <param name="others">Names of objects that are not policies.</param>
     public static void Write(PolicyTestAnswer a, ImmutableArray<string> others, TextWriter output)
     {
         if (!others.IsEmpty)

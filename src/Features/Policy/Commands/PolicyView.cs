@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Shows people what policies mean for a node's pods.</summary>
+/// <summary>Prints the policies that apply to a node's pods.</summary>
 internal static class PolicyView
 {
     private const int FewPods = 3;
@@ -39,7 +39,7 @@ internal static class PolicyView
             output.Write($"{set.Name}: {(set.Members.IsEmpty ? "no match" : string.Join(", ", set.Members))}\n");
     }
 
-    /// <summary>The rules in the order in which they count, each with its ports in words and the pods that it judges.</summary>
+    /// <summary>The rules in evaluation order, each with a description of its ports and the pods that it applies to.</summary>
     public static IEnumerable<(PolicyRuleEntry Rule, string Ports, IEnumerable<string> Pods)> RulesOf(PoliciesAnswer a)
     {
         var podsOf = a.Pods.SelectMany(p => p.Rules.Select(r => (r.Id, Pod: p, r.Port))).ToLookup(r => r.Id);
@@ -51,7 +51,7 @@ internal static class PolicyView
 
     private static void Rules(PoliciesAnswer a, bool verbose, TextWriter output)
     {
-        // The past has no counters.
+        // Past states have no counters.
         var isCounted = a.AsOf is null;
         var table = isCounted
             ? new Table("POLICY", "RULE", "ACTION", "PEERS", "PORTS", "PODS HERE", "PACKETS", "BYTES")
@@ -64,7 +64,7 @@ internal static class PolicyView
         table.Write(output);
     }
 
-    /// <summary>What isolates pods without allowing anything has no rule of its own to show.</summary>
+    /// <summary>Rows for policies that isolate pods without allowing anything, because they have no rule to show.</summary>
     private static IEnumerable<(PolicyRuleEntry Rule, IEnumerable<string> Pods)> Silent(PoliciesAnswer a) =>
         a.Pods.SelectMany(p => p.IngressPolicies.Select(policy => (Policy: policy, Direction: PolicyDirection.Ingress, Pod: p.Key))
                 .Concat(p.EgressPolicies.Select(policy => (Policy: policy, Direction: PolicyDirection.Egress, Pod: p.Key))))
@@ -90,7 +90,7 @@ internal static class PolicyView
 
     private static string Standing(SelectedPodEntry pod, bool isIsolated) => pod.Closed ? "CLOSED" : isIsolated ? "isolated" : "open";
 
-    /// <summary>What denies must be seen at once.</summary>
+    /// <summary>Deny rules must stand out.</summary>
     private static string Action(PolicyRuleEntry rule) => rule.Action == PolicyAction.Deny ? "DENY" : Names.Of(rule.Action);
 
     private static string Some(IEnumerable<string> pods, bool all)

@@ -2,9 +2,9 @@ using Fabric.Entities;
 
 namespace Fabric.Policy;
 
-/// <summary>Where a node's changes of policies are in its journal, and whom they are about.</summary>
+/// <summary>Locates a node's policy changes in its journal.</summary>
 public static class ObservedPolicies
 {
-    /// <summary>The beginning of their streams' names; a journal has one such stream, its node's.</summary>
+    /// <summary>The prefix of their stream names. A journal has one such stream, for its own node.</summary>
     public const string Prefix = $"{ClusterObserver.PersistenceKind}/{PoliciesChanged.StreamKind}/";
 }

@@ -3,10 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Decides as the flows do, but from the rules themselves: so it can say which rule decided, and which nearly did.</summary>
-/// <remarks>
-/// It judges connections between a pod and anybody but the pod's own node, which policies never keep away. For use by one thread at a time.
-/// </remarks>
+/// <summary>Reaches the same verdict as the flows, but from the rules themselves, so it can report which rule decided and which nearly matched.</summary>
+/// <remarks>Evaluates connections between a pod and any peer except the pod's own node, which policies never block. Not thread-safe.</remarks>
 public sealed class PolicyEvaluator(PolicyState state)
 {
     private const int MaxClosest = 3;
@@ -15,7 +13,7 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     public PolicyState State => state;
 
-    /// <returns>What is said at the end that the pod is; <see cref="PolicyOutcome.NotSelected"/> if no policy selects it.</returns>
+    /// <returns>The verdict at the pod's end of the connection; <see cref="PolicyOutcome.NotSelected"/> if no policy selects the pod.</returns>
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
     {
         var (outcome, rule) = Decide(pod, direction, connection);
@@ -53,7 +51,7 @@ public sealed class PolicyEvaluator(PolicyState state)
            select (rule, applied),
     ];
 
-    /// <summary>In which order the flows ask the rules of a tier: the first one that matches decides, and counts the packet.</summary>
+    /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
     private static (int Order, int Within, uint Id) PlaceOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
         ? (0, !rule.IsForAll ? 2 : applied.Port is null ? 1 : 0, rule.Id)
         : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
@@ -64,7 +62,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private static bool HasPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
         {
-            // An egress rule's named ports are with its peers.
+            // An egress rule's named ports are stored with its peers.
             { HasPortsOfPods: true, Direction: PolicyDirection.Ingress } => applied.Port is not null,
             { Ports: { } ports } => ports.Any(p => p.Contains(connection.Protocol, connection.Port)),
             _ => true,
@@ -100,7 +98,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private static string PortsIn(PolicyRule rule, AppliedRule applied) =>
         PolicyWords.Ports(rule.Ports, rule.HasPortsOfPods, applied.Port is { } port ? [port] : []);
 
-    /// <summary>A set in which single addresses are found at once, however many pods there are.</summary>
+    /// <summary>A set with constant-time lookup of single addresses, regardless of the number of pods.</summary>
     private sealed class PeerIndex
     {
         private readonly ILookup<IpAddress, PortRange?> _single;
@@ -112,7 +110,7 @@ public sealed class PolicyEvaluator(PolicyState state)
             _blocks = [.. set.Where(p => !IsSingle(p))];
         }
 
-        /// <param name="connection">Whose port the peer must have, if the set names ports; null: it need not.</param>
+        /// <param name="connection">The connection whose port must match if the set has ports; null to ignore ports.</param>
         public bool Contains(IpAddress address, ConnectionTuple? connection) =>
             _single[address].Any(port => Has(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && Has(p.Port, connection));
 

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies say about a connection at one of its ends.</summary>
-/// <param name="Pod">The pod whose policies were asked.</param>
+/// <summary>The policy verdict on a connection at one of its ends.</summary>
+/// <param name="Pod">The pod whose policies were evaluated.</param>
 /// <param name="Direction">Whether the connection begins at the pod (egress) or ends there.</param>
 /// <param name="Rule">The rule that decided; null if none did.</param>
 /// <param name="Closest">If no rule allows the connection: those that nearly do, the closest first.</param>
@@ -13,13 +13,13 @@ public sealed record PolicyVerdict(
 {
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
-    /// <summary>The NetworkPolicies that isolate the pod in this direction, those without a rule too.</summary>
+    /// <summary>The NetworkPolicies that isolate the pod in this direction, including those without rules.</summary>
     public ImmutableArray<PolicyRef> Isolating { get; init; } = [];
 
-    /// <summary>What the pod asked for, if that is a Service which leads to the <see cref="Connection"/>'s target; else null.</summary>
+    /// <summary>The pod's original destination, if that is a Service that forwards to the target of <see cref="Connection"/>; otherwise null.</summary>
     public ConnectionTuple? Service { get; init; }
 
-    /// <summary>Who decided, in words that go on from "dropped: ".</summary>
+    /// <summary>The reason for the verdict, worded to follow "dropped: ".</summary>
     public string Reason => Service is { } service
         ? $"{Decision}; the Service at {service.Target} port {service.Port} forwards to {Connection.Target} port {Connection.Port}"
         : Decision;
@@ -63,10 +63,10 @@ public sealed record PolicyVerdict(
         : $"{string.Join(", ", policies[..^1])} and {policies[^1]}";
 }
 
-/// <summary>How policies decide.</summary>
+/// <summary>The outcome of evaluating policies.</summary>
 public enum PolicyOutcome
 {
-    /// <summary>No policy says anything about it, so it is allowed.</summary>
+    /// <summary>No policy applies to it, so it is allowed.</summary>
     NotSelected,
 
     /// <summary>A rule allows it.</summary>
@@ -78,14 +78,14 @@ public enum PolicyOutcome
     /// <summary>NetworkPolicies isolate the pod, and none of their rules allows it.</summary>
     NoRule,
 
-    /// <summary>What selects the pod is not known yet.</summary>
+    /// <summary>The policies that select the pod are not known yet.</summary>
     Closed,
 }
 
-/// <summary>A rule that allows nearly the connection in question.</summary>
+/// <summary>A rule that nearly allows the connection.</summary>
 /// <param name="IsOtherPort">True: it allows this peer, but another port. False: it allows this port, but other peers.</param>
-/// <param name="Peers">Whom it allows, in words.</param>
-/// <param name="Ports">Which ports it allows, in words.</param>
+/// <param name="Peers">A description of the peers that it allows.</param>
+/// <param name="Ports">A description of the ports that it allows.</param>
 public sealed record NearRule(PolicyRule Rule, bool IsOtherPort, string Peers, string Ports)
 {
     public override string ToString() => IsOtherPort ? $"{Rule} allows {Peers}, but only on {Ports}" : $"{Rule} allows {Ports}, but only {Peers}";

@@ -3,10 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Parts of rules for people.</summary>
+/// <summary>Human-readable descriptions of the parts of rules.</summary>
 public static class PolicyWords
 {
-    /// <summary>Whom a rule is about, on the other side of its pods.</summary>
+    /// <summary>Describes a rule's peers.</summary>
     public static string Peers(ImmutableArray<string>? peers) => peers switch
     {
         null => "everyone",
@@ -14,7 +14,7 @@ public static class PolicyWords
         { } names => string.Join(", ", names),
     };
 
-    /// <param name="named">The numbers of named ports at the rule's pods; empty: the peers have them, or nobody.</param>
+    /// <param name="named">The numbers of the named ports on the rule's pods; empty if the ports belong to the peers, or if no pod has them.</param>
     public static string Ports(ImmutableArray<PortRange>? ports, bool hasPortsOfPods, IEnumerable<PortRange> named) =>
         hasPortsOfPods ? (string.Join(", ", named) is { Length: > 0 } numbers ? numbers : "named ports")
         : ports is { } some ? string.Join(", ", some)

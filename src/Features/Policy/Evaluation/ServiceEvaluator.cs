@@ -4,12 +4,12 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Judges what pods begin with Services that have endpoints outside of the pods' addresses: it passes if it might go to each of these.</summary>
+/// <summary>Evaluates connections from pods to Services with endpoints outside the pod network. A connection is allowed if all these endpoints are.</summary>
 /// <remarks>
-/// The host chooses the endpoint. From a pod's address the packet comes back to the bridge, and is judged once more; from elsewhere it does not.
+/// The host chooses the endpoint. A packet for a pod endpoint returns to the bridge and is evaluated again; a packet for any other endpoint does not.
 /// </remarks>
-/// <param name="node">The addresses of the pods' own node, which is always open to them as far as NetworkPolicies go.</param>
-/// <param name="serviceCidrs">The bridge passes connections to other Services in these on to the host.</param>
+/// <param name="node">The addresses of the pods' own node, which NetworkPolicies never block.</param>
+/// <param name="serviceCidrs">The bridge forwards connections to other Services in these ranges to the host.</param>
 public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<IpAddress> node, params ImmutableArray<Cidr> serviceCidrs)
 {
     /// <summary>Evaluates as a node's bridge does.</summary>
@@ -18,7 +18,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     {
     }
 
-    /// <summary>The addresses of Services. <c>--service-cidr</c> may be wider than what the API says.</summary>
+    /// <summary>The address ranges of Services. <c>--service-cidr</c> may be wider than the ranges in the API.</summary>
     public static IEnumerable<Cidr> BlocksOf(ImmutableArray<Cidr> serviceCidrs, PolicyState state)
     {
         var real = state.Sets.GetValueOrDefault(ServiceSets.Addresses, []);
@@ -33,7 +33,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     public static ImmutableSortedSet<PolicyPeer> EndpointsIn(PolicyState state, PolicyPeer service) =>
         state.Sets.GetValueOrDefault(ServiceSets.EndpointsOf(service), []);
 
-    /// <summary>The verdict of the first endpoint that is refused; if none is, of the first one that a rule allows.</summary>
+    /// <summary>The verdict for the first endpoint that is blocked or, if none is, for the first one that a rule allows.</summary>
     /// <param name="service">One of <see cref="ServicesIn"/>.</param>
     public (PolicyOutcome Outcome, PolicyRule? Rule, PolicyPeer Endpoint) Decide(PodPolicies pod, PolicyPeer service)
     {
@@ -51,11 +51,11 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         return first ?? (PolicyOutcome.NotSelected, null, service);
     }
 
-    /// <summary>Judges any connection, as <see cref="PolicyEvaluator.Evaluate"/> does those that are not to such a Service.</summary>
+    /// <summary>Evaluates any connection. Those that are not to such a Service go to <see cref="PolicyEvaluator.Evaluate"/>.</summary>
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection) =>
         (direction == PolicyDirection.Egress ? JudgeService(pod, connection) : null) ?? evaluator.Evaluate(pod, direction, connection);
 
-    /// <returns>Null if the connection is to no Service.</returns>
+    /// <returns>Null if the connection is not to a Service.</returns>
     private PolicyVerdict? JudgeService(PodPolicies pod, ConnectionTuple connection)
     {
         if (pod.Network is not null || connection.Port == 0)

@@ -4,12 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies mean for one pod of the node. A pod that no policy selects has none.</summary>
+/// <summary>The policies that apply to one pod of the node. A pod that no policy selects has no such record.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
-/// <param name="IsClosed">
-/// What selects the pod is not known yet, so nobody but its own node reaches it, and it reaches nobody else.
-/// </param>
-/// <param name="IsIngressIsolated">A NetworkPolicy selects it for ingress: what no rule allows is dropped.</param>
+/// <param name="IsClosed">The pod's policies are not known yet, so it can only communicate with its own node.</param>
+/// <param name="IsIngressIsolated">A NetworkPolicy selects it for ingress, so traffic that no rule allows is dropped.</param>
 public sealed record PodPolicies(
     [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Pod)] string Name,
@@ -19,7 +17,7 @@ public sealed record PodPolicies(
     bool IsEgressIsolated,
     ImmutableArray<AppliedRule> Rules)
 {
-    /// <summary>The NetworkPolicies that isolate it for ingress, also those without a rule; null: none.</summary>
+    /// <summary>The NetworkPolicies that isolate it for ingress, including those without rules; null: none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyRef>? IngressPolicies { get; init; }
 
@@ -27,7 +25,7 @@ public sealed record PodPolicies(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<PolicyRef>? EgressPolicies { get; init; }
 
-    /// <summary>Whether to log what is dropped because no rule allows it.</summary>
+    /// <summary>Whether to log packets that are dropped because no rule allows them.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
 
@@ -37,7 +35,7 @@ public sealed record PodPolicies(
 
     public static string KeyOf(string ns, string name, NetworkName? network) => network is { } other ? $"{ns}/{name}@{other}" : $"{ns}/{name}";
 
-    // An ImmutableArray compares by reference, and this is a value.
+    // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PodPolicies? other) => other is not null
         && (Key, IsClosed, IsIngressIsolated, IsEgressIsolated, LogsDrops)
             == (other.Key, other.IsClosed, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops)
@@ -47,7 +45,7 @@ public sealed record PodPolicies(
     public override int GetHashCode() => HashCode.Combine(Namespace, Name, Network, Rules.Length);
 }
 
-/// <summary>A rule that judges a pod's traffic.</summary>
+/// <summary>A rule that applies to a pod's traffic.</summary>
 /// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
 public readonly record struct AppliedRule(
     uint Rule, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PortRange? Port = null);

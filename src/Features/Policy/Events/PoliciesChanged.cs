@@ -5,10 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A change of what the cluster's policies mean for a node's pods.</summary>
-/// <param name="Because">The object's change that led to it, as a sentence: "NetworkPolicy default/db changed".</param>
-/// <param name="Rules">New rules, and changed ones under the id that they had.</param>
-/// <param name="Pods">What now holds for these pods.</param>
+/// <summary>A change of the policies that apply to a node's pods.</summary>
+/// <param name="Because">The object change that caused it, as a sentence: "NetworkPolicy default/db changed".</param>
+/// <param name="Rules">New rules, and changed rules with their existing ids.</param>
+/// <param name="Pods">The new policies of these pods.</param>
 /// <param name="FreedPods">The keys of pods that no policy selects any more, or that are gone.</param>
 public sealed record PoliciesChanged(
     [property: Redact(Sensitive.Description)] string Because,
@@ -20,13 +20,13 @@ public sealed record PoliciesChanged(
     [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
-    /// True once all of the cluster's policies have been read, so that no policy selects a pod that is in no event; false when the agent stops following
-    /// them; null if that has not changed.
+    /// True once all of the cluster's policies have been read, which means that a pod that appears in no event is not selected by any policy. False when
+    /// the agent stops following policies, and null if unchanged.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? AreRead { get; init; }
 
-    /// <summary>Whether the cluster has any policy, whomever it selects; null if that has not changed.</summary>
+    /// <summary>Whether the cluster has any policy, regardless of the pods that it selects; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? AnyExist { get; init; }
 
@@ -39,7 +39,7 @@ public sealed record PoliciesChanged(
     public bool IsEmpty => AreRead is null && AnyExist is null
         && Rules.IsEmpty && RemovedRules.IsEmpty && Sets.IsEmpty && RemovedSets.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty;
 
-    /// <summary>The flows of policies follow from these events themselves, so they bring the text of the flows' cause.</summary>
+    /// <summary>Policy flows derive directly from these events, so the events carry the text of the flows' cause.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts => CauseSet.Of(Source) is var cause ? [(cause.Id, cause.Text)] : [];
 
@@ -64,7 +64,7 @@ public sealed record PoliciesChanged(
 }
 
 /// <summary>A change of a set of addresses that rules name.</summary>
-/// <param name="Set">The set's name, which says who is in it: <c>pods app=web in namespace shop</c>, <c>10.0.0.0/8 except 10.1.0.0/16</c>.</param>
+/// <param name="Set">The set's name, which describes its members: <c>pods app=web in namespace shop</c>, <c>10.0.0.0/8 except 10.1.0.0/16</c>.</param>
 public sealed record PeerSetChanged([property: Redact(Sensitive.Selector)] string Set, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed);
 
 [JsonSourceGenerationOptions(

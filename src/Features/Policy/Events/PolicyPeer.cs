@@ -3,10 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>
-/// A member of a peer set, written as <c>10.244.1.5/32</c>, or as <c>10.244.1.5/32 tcp/8080</c> where the set is of pods' named ports.
-/// </summary>
-/// <param name="Port">Null: the rule says which ports.</param>
+/// <summary>A member of a peer set, written as <c>10.244.1.5/32</c>, or as <c>10.244.1.5/32 tcp/8080</c> in a set of pods' named ports.</summary>
+/// <param name="Port">Null if the rule specifies the ports.</param>
 [JsonConverter(typeof(ParsableJsonConverter<PolicyPeer>))]
 public readonly record struct PolicyPeer(Cidr Block, PortRange? Port = null) : IComparable<PolicyPeer>, ITextValue<PolicyPeer>
 {

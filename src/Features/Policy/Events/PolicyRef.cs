@@ -10,7 +10,7 @@ public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string K
 {
     public int CompareTo(PolicyRef? other) => string.CompareOrdinal(ToString(), other?.ToString());
 
-    /// <summary>Whether people call it so: <c>shop/db</c>, <c>NetworkPolicy/shop/db</c> or <c>NetworkPolicy shop/db</c>.</summary>
+    /// <summary>Whether a name refers to this policy: <c>shop/db</c>, <c>NetworkPolicy/shop/db</c> or <c>NetworkPolicy shop/db</c>.</summary>
     public bool IsCalled(string name)
     {
         var own = Namespace is null ? Name : $"{Namespace}/{Name}";

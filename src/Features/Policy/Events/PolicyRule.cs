@@ -5,13 +5,13 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>A rule of a policy, as a node applies it to its pods.</summary>
-/// <param name="Id">1 or more. It stands in flows and in connections' labels, so a rule keeps it as long as it exists, also over restarts.</param>
-/// <param name="Part">Where the rule stands in its object: <c>ingress[0]</c>. One rule of the object may need several here.</param>
-/// <param name="Order">Within the tier, the smallest that matches decides. 0 for <see cref="PolicyTier.NetworkPolicy"/>, whose rules add up.</param>
+/// <param name="Id">1 or more. It appears in flows and conntrack labels, so a rule keeps it for its lifetime, even across restarts.</param>
+/// <param name="Part">The rule's position in its object: <c>ingress[0]</c>. One rule of the object may compile to several of these.</param>
+/// <param name="Order">Within the tier, the lowest matching order decides. 0 for <see cref="PolicyTier.NetworkPolicy"/>, whose rules are additive.</param>
 /// <param name="Network">The virtual network of a MultiNetworkPolicy; null: the default network.</param>
-/// <param name="Peers">The sets of the other side's addresses, any of which may match; null: everyone.</param>
+/// <param name="Peers">The sets of peer addresses, any of which may match; null: all peers.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port of every protocol.</param>
-/// <param name="HasPortsOfPods">The destination's port is a named one: <see cref="AppliedRule.Port"/> or <see cref="PolicyPeer.Port"/> has its number.</param>
+/// <param name="HasPortsOfPods">The destination port is a named port: <see cref="AppliedRule.Port"/> or <see cref="PolicyPeer.Port"/> has its number.</param>
 public sealed record PolicyRule(
     uint Id,
     PolicyRef Policy,
@@ -25,15 +25,15 @@ public sealed record PolicyRule(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool HasPortsOfPods = false)
 {
-    /// <summary>Whether to log what the rule denies.</summary>
+    /// <summary>Whether to log the packets that the rule denies.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
 
-    /// <summary>Whether it holds for everybody and every port, except that an ingress rule may hold for one port of each pod.</summary>
+    /// <summary>Whether it matches all peers and ports, except that an ingress rule may be limited to one named port of each pod.</summary>
     [JsonIgnore]
     public bool IsForAll => Peers is null && Ports is null;
 
-    // An ImmutableArray compares by reference, and this is a value.
+    // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PolicyRule? other) => other is not null && LogsDrops == other.LogsDrops
         && (Id, Policy, Part, Direction, Tier, Order, Action) == (other.Id, other.Policy, other.Part, other.Direction, other.Tier, other.Order, other.Action)
         && (Network, HasPortsOfPods, Peers is null, Ports is null) == (other.Network, other.HasPortsOfPods, other.Peers is null, other.Ports is null)
@@ -44,7 +44,7 @@ public sealed record PolicyRule(
     public override string ToString() => $"{Policy}, {Part}";
 }
 
-/// <summary>Whose traffic a rule judges.</summary>
+/// <summary>The direction of the traffic that a rule applies to.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PolicyDirection>))]
 public enum PolicyDirection
 {
@@ -52,12 +52,12 @@ public enum PolicyDirection
     [JsonStringEnumMemberName("ingress")]
     Ingress,
 
-    /// <summary>Connections that the selected pods begin.</summary>
+    /// <summary>Connections that the selected pods initiate.</summary>
     [JsonStringEnumMemberName("egress")]
     Egress,
 }
 
-/// <summary>The tiers, in the order in which they are asked.</summary>
+/// <summary>The tiers, in evaluation order.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PolicyTier>))]
 public enum PolicyTier
 {
@@ -65,11 +65,11 @@ public enum PolicyTier
     [JsonStringEnumMemberName("admin")]
     Admin,
 
-    /// <summary>NetworkPolicies. A pod that they select is isolated: what none of them allows is dropped.</summary>
+    /// <summary>NetworkPolicies. A pod that they select is isolated: traffic that none of them allows is dropped.</summary>
     [JsonStringEnumMemberName("networkPolicy")]
     NetworkPolicy,
 
-    /// <summary>ClusterNetworkPolicies for what no NetworkPolicy isolates.</summary>
+    /// <summary>ClusterNetworkPolicies for pods that no NetworkPolicy isolates.</summary>
     [JsonStringEnumMemberName("baseline")]
     Baseline,
 }

@@ -3,11 +3,11 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary><c>/v1/connections</c>: the connections that have passed in the last day, from a node's flow records.</summary>
-/// <param name="Since">Since when connections are recorded; null: none has been seen yet.</param>
+/// <summary><c>/v1/connections</c>: the connections allowed in the last day, from a node's flow records.</summary>
+/// <param name="Since">The start of the recording; null if no connection has been seen yet.</param>
 /// <param name="Fault">Why connections may be missing; null: none is.</param>
 /// <param name="LeftOut">How many older connections are not in this answer.</param>
-/// <param name="Pods">The node's pods with an address on the pod network, also those that are gone.</param>
+/// <param name="Pods">The node's pods with an address on the pod network, including deleted ones.</param>
 /// <param name="Connections">The newest first.</param>
 public sealed record ConnectionsAnswer(
     DateTimeOffset At,
@@ -22,13 +22,13 @@ public sealed record ConnectionsAnswer(
 /// <param name="Network">The virtual network; null: the default one.</param>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="Port">The destination's port; 0 for a protocol without ports.</param>
-/// <param name="Open">Whether there is one now.</param>
+/// <param name="Open">Whether such a connection is open now.</param>
 public sealed record RecordedConnection(
     NetworkName? Network, IpAddress Source, IpAddress Target, byte Protocol, ushort Port, DateTimeOffset First, DateTimeOffset Last, bool Open);
 
-/// <summary>A pod as policies saw it, and when it was there.</summary>
+/// <summary>A pod as policies saw it, and the time during which it existed.</summary>
 /// <param name="Addresses">On the default network.</param>
-/// <param name="Attachments">Addresses on further networks, by the network attachments' <c>namespace/name</c>.</param>
+/// <param name="Attachments">Addresses on secondary networks, by the network attachments' <c>namespace/name</c>.</param>
 public sealed record RecordedPod(
     [property: Redact(Sensitive.Namespace)] string Namespace,
     [property: Redact(Sensitive.Pod)] string Name,

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary><c>/v1/policies</c>: what the cluster's policies mean for this node's pods. It has only pods that a policy selects, and their rules.</summary>
-/// <param name="Sets">Who is behind the rules' <see cref="PolicyRuleEntry.Peers"/>, by name.</param>
-/// <param name="Faults">What is wrong with policies now, so that a part of them is not applied; empty for a past moment.</param>
-/// <param name="Conditions">Why the answer may be behind the cluster's policies, one sentence each; empty for a past moment.</param>
+/// <summary><c>/v1/policies</c>: the policies that apply to this node's pods. Contains only pods that a policy selects, and their rules.</summary>
+/// <param name="Sets">The members of the rules' <see cref="PolicyRuleEntry.Peers"/>, by name.</param>
+/// <param name="Faults">Current errors in policies that keep parts of them from being applied; empty for a past moment.</param>
+/// <param name="Conditions">Why the answer may lag behind the cluster's policies, one sentence each; empty for a past moment.</param>
 public sealed record PoliciesAnswer(
     DateTimeOffset At,
     NodeName Node,
@@ -22,16 +22,16 @@ public sealed record PoliciesAnswer(
     public ImmutableArray<PolicyRef> Audited
     {
         get;
-        // Answers of earlier agents lack it.
+        // Responses from older agents lack this field.
         init => field = value.IsDefault ? [] : value;
     } = [];
 }
 
 /// <summary>A pod that a policy selects, or whose policies are not known yet.</summary>
 /// <param name="Network">The virtual network whose interfaces this is about; null: the default network.</param>
-/// <param name="Closed">What selects the pod is not known yet, so only its own node reaches it, and it reaches nobody else.</param>
-/// <param name="IngressIsolated">What no rule allows to the pod is dropped.</param>
-/// <param name="EgressIsolated">What no rule allows from the pod is dropped.</param>
+/// <param name="Closed">The pod's policies are not known yet, so it can only communicate with its own node.</param>
+/// <param name="IngressIsolated">Traffic to the pod is dropped unless a rule allows it.</param>
+/// <param name="EgressIsolated">Traffic from the pod is dropped unless a rule allows it.</param>
 public sealed record SelectedPodEntry(
     string Namespace,
     string Name,
@@ -41,22 +41,22 @@ public sealed record SelectedPodEntry(
     bool EgressIsolated,
     ImmutableArray<AppliedRuleEntry> Rules)
 {
-    /// <summary>The NetworkPolicies that isolate it for ingress, also those without a rule.</summary>
+    /// <summary>The NetworkPolicies that isolate it for ingress, including those without rules.</summary>
     public ImmutableArray<PolicyRef> IngressPolicies { get; init; } = [];
 
     /// <summary>The same for egress.</summary>
     public ImmutableArray<PolicyRef> EgressPolicies { get; init; } = [];
 
     /// <summary>
-    /// Packets of connections to the pod that were dropped because no rule allows them, or because it is closed, since its flows were made; null where it
-    /// is neither isolated nor closed, on a bridge that is not Fabric's, for a past moment, and while the switch is away. What a rule denies is in
-    /// <see cref="PolicyRuleEntry.Packets"/>.
+    /// Packets of connections to the pod that were dropped since its flows were installed, because no rule allows them or the pod is closed. Null if the
+    /// pod is neither isolated nor closed, on a bridge that Fabric does not manage, for a past moment, and while Open vSwitch is down. Packets that a rule
+    /// denies are counted in <see cref="PolicyRuleEntry.Packets"/>.
     /// </summary>
     public long? IngressDropped { get; init; }
 
     public long? IngressDroppedBytes { get; init; }
 
-    /// <summary>The same for connections that the pod begins.</summary>
+    /// <summary>The same for connections that the pod initiates.</summary>
     public long? EgressDropped { get; init; }
 
     public long? EgressDroppedBytes { get; init; }
@@ -66,17 +66,17 @@ public sealed record SelectedPodEntry(
     public string Key => PodPolicies.KeyOf(Namespace, Name, Network);
 }
 
-/// <summary>A rule that judges a pod's traffic.</summary>
-/// <param name="Id">That of the <see cref="PolicyRuleEntry"/>.</param>
+/// <summary>A rule that applies to a pod's traffic.</summary>
+/// <param name="Id">The id of the <see cref="PolicyRuleEntry"/>.</param>
 /// <param name="Port">The pod's own port that an ingress rule names; null if the rule names none.</param>
 public sealed record AppliedRuleEntry(uint Id, PortRange? Port);
 
 /// <summary>One rule, as <see cref="PolicyRule"/> describes it.</summary>
-/// <param name="Part">Where the rule stands in its object: <c>ingress[0]</c>.</param>
+/// <param name="Part">The rule's position in its object: <c>ingress[0]</c>.</param>
 /// <param name="Peers">Names of <see cref="PeerSetEntry"/>, any of which may match; null: everyone.</param>
 /// <param name="Ports">The destination's ports, any of which may match; null: every port.</param>
-/// <param name="PortsOfPods">The destination's port is a named one, whose number pod or peer have.</param>
-/// <param name="Packets">What Open vSwitch has counted on the rule since its flows were made; null for a past moment, or while the switch is away.</param>
+/// <param name="PortsOfPods">The destination port is a named port, whose number comes from the pod or the peer.</param>
+/// <param name="Packets">The rule's packet count since its flows were installed; null for a past moment, or while Open vSwitch is down.</param>
 public sealed record PolicyRuleEntry(
     uint Id,
     PolicyRef Policy,
@@ -93,11 +93,11 @@ public sealed record PolicyRuleEntry(
     long? Bytes);
 
 /// <summary>A set of addresses that rules name.</summary>
-/// <param name="Name">It says who is in it: <c>pods app=web in namespace shop</c>.</param>
+/// <param name="Name">Describes the members: <c>pods app=web in namespace shop</c>.</param>
 public sealed record PeerSetEntry(string Name, ImmutableArray<PolicyPeer> Members);
 
 /// <summary>A field of a policy that is invalid or not supported.</summary>
-/// <param name="Value">As it stands in the object.</param>
+/// <param name="Value">The value as written in the object.</param>
 public sealed record PolicyFaultEntry(PolicyRef Policy, string Field, string Value, string Message);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,

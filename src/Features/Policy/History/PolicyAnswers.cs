@@ -3,10 +3,10 @@ using Fabric.History;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies mean for a node's pods.</summary>
+/// <summary>Builds the answer that lists the policies of a node's pods.</summary>
 public static class PolicyAnswers
 {
-    /// <param name="counted">Null where nobody has counted.</param>
+    /// <param name="counted">Null if no counters are available.</param>
     public static PoliciesAnswer Policies(
         StateAt at, PolicyCounts? counted, ImmutableArray<PolicyFaultEntry> faults, ImmutableArray<string> conditions)
     {
@@ -38,9 +38,9 @@ public static class PolicyAnswers
     public static PoliciesAnswer Policies(this PastAnswers past) => Policies(past.At, null, [], []);
 }
 
-/// <summary>What Open vSwitch has counted on the flows of policies, since these were made.</summary>
-/// <param name="Rules">What each rule has decided, by its id.</param>
-/// <param name="Pods">What isolated and closed pods have dropped because no rule allows it. A pod without flows on the bridge is missing.</param>
+/// <summary>The Open vSwitch counters of policy flows since the flows were installed.</summary>
+/// <param name="Rules">The packets that each rule has decided, by rule id.</param>
+/// <param name="Pods">The packets of isolated and closed pods that were dropped because no rule allows them. Omits pods without flows on the bridge.</param>
 public sealed record PolicyCounts(IReadOnlyDictionary<uint, PacketCount> Rules, IReadOnlyDictionary<PodDirection, PacketCount> Pods);
 
 /// <param name="Pod">As <see cref="PodPolicies.Key"/>.</param>

@@ -3,15 +3,15 @@ using Fabric.History;
 
 namespace Fabric.Policy;
 
-/// <summary>Finds the change of policies that led to a ruling.</summary>
+/// <summary>Finds the policy change that caused a verdict.</summary>
 internal sealed class PolicyCauses(NodeHistory history)
 {
-    /// <summary>Each takes a state from the journal. A connection that was refused before so many changes has been so for long.</summary>
+    /// <summary>Each check loads a state from the journal. A connection that was blocked before this many changes has been blocked for a long time.</summary>
     private const int MaxLooks = 20;
 
     /// <summary>
-    /// The change since which the connection is refused, or the newest one, up to the state, of what allows it: the pod's own policies, a rule of them, or
-    /// whether the other side is in a set.
+    /// For a blocked connection, the change that started blocking it. For an allowed one, the newest change up to the state that affects the pod's
+    /// policies, one of their rules, or the peer's membership in a set.
     /// </summary>
     public async Task<CauseChain> OfAsync(PolicyVerdict verdict, NodeState state, CancellationToken cancellationToken)
     {
@@ -42,7 +42,7 @@ internal sealed class PolicyCauses(NodeHistory history)
         bool IsOfService(string set) => verdict.Service is { } service && ServiceSets.ServiceOf(set)?.Block.Contains(service.Target) == true;
     }
 
-    /// <summary>Whether what refuses the connection did so before an event too: then that one has only changed something beside it.</summary>
+    /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>
     private async Task<bool> WasRefusedBeforeAsync(RecordedEvent e, PolicyVerdict verdict, CancellationToken cancellationToken)
     {
         NodeState before;

@@ -3,14 +3,14 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary><c>/v1/policies/test</c>: whom policies would cut off, and whom they would newly allow, if they were applied.</summary>
-/// <param name="Nodes">The nodes whose connections were judged.</param>
-/// <param name="Silent">The nodes whose connections are missing here, or some of them.</param>
-/// <param name="Connections">How many connections of the policies' pods were judged.</param>
+/// <summary><c>/v1/policies/test</c>: the connections that policies would cut or newly allow if they were applied.</summary>
+/// <param name="Nodes">The nodes whose connections were evaluated.</param>
+/// <param name="Silent">The nodes whose connections are partly or completely missing.</param>
+/// <param name="Connections">How many connections of the policies' pods were evaluated.</param>
 /// <param name="LeftOut">How many older ones were not, because there are too many.</param>
-/// <param name="Since">Since when all nodes have recorded connections; null: one has not seen any yet.</param>
+/// <param name="Since">The time since which all nodes have recorded connections; null if a node has not seen any yet.</param>
 /// <param name="Cut">The connections that are allowed now and would not be, the newest first.</param>
-/// <param name="Allowed">The connections that there have been, that are not allowed now, and would be.</param>
+/// <param name="Allowed">The recorded connections that are not allowed now but would be.</param>
 /// <param name="Opened">The pods that NetworkPolicies isolate now, and would not any more.</param>
 public sealed record PolicyTestAnswer(
     DateTimeOffset At,
@@ -25,22 +25,22 @@ public sealed record PolicyTestAnswer(
     ImmutableArray<TestedConnection> Allowed,
     ImmutableArray<OpenedPod> Opened);
 
-/// <param name="Deleted">Whether it was tested that this one goes.</param>
+/// <param name="Deleted">Whether the test was for the deletion of this policy.</param>
 /// <param name="Pods">How many pods it selects, or has selected.</param>
 public sealed record TestedPolicy(PolicyRef Policy, bool Deleted, int Pods);
 
-/// <summary>A node whose agent has not told everything.</summary>
+/// <summary>A node whose agent returned no data or incomplete data.</summary>
 public sealed record SilentAgent(NodeName Node, string Error);
 
 /// <summary>All connections between the same two ends to the same port.</summary>
 /// <param name="Source">The pod, NAMESPACE/NAME, or the address where no pod has it.</param>
 /// <param name="Network">The virtual network; null: the default one.</param>
 /// <param name="Service">The protocol and the port: <c>tcp/5432</c>.</param>
-/// <param name="Open">Whether there is one now.</param>
-/// <param name="Reason">What would decide: <c>no rule of NetworkPolicy default/db allows it</c>.</param>
+/// <param name="Open">Whether such a connection is open now.</param>
+/// <param name="Reason">The reason for the verdict: <c>no rule of NetworkPolicy default/db allows it</c>.</param>
 /// <param name="Policies">The policies that would decide, or decide now.</param>
-/// <param name="Rule">The one rule that does, as <c>ingress[0]</c>; null: it is decided by there being none.</param>
-/// <param name="Remedy">What to change so that it stays allowed; null for a connection that would be.</param>
+/// <param name="Rule">The deciding rule, as <c>ingress[0]</c>; null if no rule matches.</param>
+/// <param name="Remedy">What to change so that the connection stays allowed; null if it would be allowed.</param>
 public sealed record TestedConnection(
     string Source,
     IpAddress SourceAddress,

@@ -14,14 +14,14 @@ internal sealed class PolicyTrace : ITraceStep
         end is JourneyEnd.Dropped dropped && ends.Refusal(dropped.Node.State, dropped.Verdict.Table) is { } verdict
             ? dropped with { Explanation = new PolicyDrop(verdict) } : end;
 
-    /// <summary>The rule that decided by this flow.</summary>
+    /// <summary>The rule whose verdict this flow applied.</summary>
     public string? Describe(Flow flow, PastNode node, TracedEnds? ends)
     {
         if (!Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != PolicyFeature.FlowKind)
             return null;
         if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
             return rule.ToString();
-        // A rule for everyone on every port is one flow, which does not say its number.
+        // A rule for all peers and ports is a single flow, which does not contain the rule id.
         return TracedVerdicts.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
     }
 
@@ -55,15 +55,15 @@ public static class PolicyProperties
 
     extension(JourneyEnd.Dropped dropped)
     {
-        /// <summary>What the policies say that ask for the drop; null if none do.</summary>
+        /// <summary>The policy verdict that caused the drop; null if no policy did.</summary>
         public PolicyVerdict? Ruling => (dropped.Explanation as PolicyDrop)?.Ruling;
     }
 }
 
 /// <summary>Why policies dropped a packet.</summary>
-/// <param name="Pod">Whose policies: NAMESPACE/NAME.</param>
+/// <param name="Pod">The pod whose policies dropped it: NAMESPACE/NAME.</param>
 /// <param name="Rule">The rule that denies it; null if it is dropped because no rule allows it.</param>
-/// <param name="Closest">The rules that nearly allow it, each with what is different.</param>
+/// <param name="Closest">The rules that nearly allow it, each with the difference.</param>
 /// <param name="Remedy">What to change.</param>
 public sealed record TracedPolicy(
     NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)

@@ -3,10 +3,10 @@ using Fabric.History;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies say about the ends of a traced connection.</summary>
+/// <summary>The policy verdicts at both ends of a traced connection.</summary>
 public static class TracedVerdicts
 {
-    /// <summary>What the policies of one direction say on a node; null if that end is not there, or nothing is known about it.</summary>
+    /// <summary>The verdict for one direction on a node; null if that end is not on the node, or nothing is known about it.</summary>
     public static PolicyVerdict? Ask(this TracedEnds ends, NodeState state, PolicyDirection direction) =>
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
@@ -14,11 +14,11 @@ public static class TracedVerdicts
             ? new ServiceEvaluator(new PolicyEvaluator(state.Policies), state.Bridge.Configured).Evaluate(policies, direction, ends.Connection)
             : null;
 
-    /// <summary>Why a flow table drops the connection's packets; null if it is no table of policies, or the rules would allow them.</summary>
+    /// <summary>Why a flow table drops the connection's packets; null if it is not a policy table, or if the rules would allow them.</summary>
     public static PolicyVerdict? Refusal(this TracedEnds ends, NodeState state, byte table) =>
         DirectionOf(table) is { } direction && ends.Ask(state, direction) is { IsAllowed: false } verdict ? verdict : null;
 
-    /// <summary>The direction that a table judges; null if it is no table of policies.</summary>
+    /// <summary>The direction that a table evaluates; null if it is not a policy table.</summary>
     public static PolicyDirection? DirectionOf(byte table) => table switch
     {
         > (byte)PipelineTable.EndpointDnat and < (byte)PipelineTable.Forward => PolicyDirection.Egress,

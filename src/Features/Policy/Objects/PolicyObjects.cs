@@ -5,7 +5,7 @@ using Fabric.Kubernetes;
 namespace Fabric.Policy;
 
 /// <summary>A NetworkPolicy (networking.k8s.io/v1).</summary>
-/// <param name="Spec">As the API gave it: <see cref="PolicyReader"/> reads it, so that a wrong field spoils no other field, and no other object.</param>
+/// <param name="Spec">The raw JSON. <see cref="PolicyReader"/> parses it, so that an invalid field affects no other field or object.</param>
 public sealed record NetworkPolicyObject(ObjectMeta Metadata, JsonElement? Spec = null) : IApiObject
 {
     public static ResourceKind<NetworkPolicyObject> Resource { get; } = new(

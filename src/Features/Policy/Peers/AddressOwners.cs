@@ -3,24 +3,24 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Finds out which pod has an address that several name, by their <see cref="AddressPrecedence"/>s.</summary>
+/// <summary>Decides which pod owns an address that several pods claim, by their <see cref="AddressPrecedence"/>.</summary>
 internal sealed class AddressOwners
 {
-    /// <summary>Addresses on further networks count for each network attachment by itself; null: the default network.</summary>
+    /// <summary>Addresses on secondary networks are tracked separately for each network attachment; null is the default network.</summary>
     private readonly Dictionary<(string? Attachment, IpAddress Address), PodInfo> _holders = [];
 
-    /// <summary>Who else names an address. These are few.</summary>
+    /// <summary>The other pods that claim an address. There are few of them.</summary>
     private readonly Dictionary<(string? Attachment, IpAddress Address), List<PodInfo>> _others = [];
 
-    /// <summary>The pods that have not got all that they name, as they were given.</summary>
+    /// <summary>The original form of the pods that do not own all addresses that they claim.</summary>
     private readonly Dictionary<(string Namespace, string Name), PodInfo> _reduced = [];
 
-    /// <summary>The pod as it was given.</summary>
-    /// <param name="reduced">As <see cref="Reduce"/> made it; null: it is not there.</param>
+    /// <summary>The pod in its original form.</summary>
+    /// <param name="reduced">The result of <see cref="Reduce"/>; null if the pod does not exist.</param>
     public PodInfo? Given(PodInfo? reduced) => reduced is null ? null : _reduced.GetValueOrDefault(KeyOf(reduced)) ?? reduced;
 
-    /// <summary>Puts one pod in the place of the other, which has the same name; null: there is none.</summary>
-    /// <returns>Other pods that may have other addresses by that, as they were given.</returns>
+    /// <summary>Replaces a pod with another of the same name. Either may be null.</summary>
+    /// <returns>The other pods whose addresses may have changed as a result, in their original form.</returns>
     public IReadOnlyCollection<PodInfo> Replace(PodInfo? old, PodInfo? @new)
     {
         HashSet<PodInfo>? touched = null;
@@ -39,7 +39,7 @@ internal sealed class AddressOwners
         return touched ?? (IReadOnlyCollection<PodInfo>)[];
     }
 
-    /// <summary>The pod without the addresses that others have.</summary>
+    /// <summary>The pod without the addresses that other pods own.</summary>
     public PodInfo Reduce(PodInfo pod)
     {
         if (AddressesOf(pod).All(key => IsSame(_holders[key], pod)))
@@ -56,7 +56,7 @@ internal sealed class AddressOwners
         };
     }
 
-    /// <returns>Who has the address now, if that is somebody else.</returns>
+    /// <returns>The new owner of the address, if it passes to another pod.</returns>
     private PodInfo? Leave((string?, IpAddress) key, PodInfo pod)
     {
         var others = _others.GetValueOrDefault(key);
@@ -79,7 +79,7 @@ internal sealed class AddressOwners
         return _holders[key] = next;
     }
 
-    /// <returns>Who has had the address until now, and loses it.</returns>
+    /// <returns>The previous owner, if it loses the address.</returns>
     private PodInfo? Enter((string?, IpAddress) key, PodInfo pod)
     {
         if (_holders.TryAdd(key, pod))
@@ -97,7 +97,7 @@ internal sealed class AddressOwners
         return holder;
     }
 
-    /// <summary>Whether an address that both name is the first one's. Equal claims go by name, so that all agents agree.</summary>
+    /// <summary>Whether the first pod owns an address that both claim. Ties are broken by name, so that all agents agree.</summary>
     private static bool IsBefore(PodInfo one, PodInfo other)
     {
         var order = one.Claim.CompareTo(other.Claim);
@@ -108,7 +108,7 @@ internal sealed class AddressOwners
 
     private static (string Namespace, string Name) KeyOf(PodInfo pod) => (pod.Namespace, pod.Name);
 
-    /// <summary>Each address once: the notes on further networks are others' and may repeat one.</summary>
+    /// <summary>Returns each address once: other software writes the annotations for secondary networks, and may repeat an address.</summary>
     private static IEnumerable<(string?, IpAddress)> AddressesOf(PodInfo? pod) => pod is null ? []
         : pod.Addresses.Select(a => ((string?)null, a)).Concat(pod.Networks.SelectMany(on => on.Value.Select(a => ((string?)on.Key, a)))).Distinct();
 }

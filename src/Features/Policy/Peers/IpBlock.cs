@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A block of addresses without some smaller ones, written as <c>10.0.0.0/8 except 10.1.0.0/16,10.2.0.0/16</c>.</summary>
+/// <summary>A CIDR with smaller CIDRs excluded, written as <c>10.0.0.0/8 except 10.1.0.0/16,10.2.0.0/16</c>.</summary>
 public sealed class IpBlock : IEquatable<IpBlock>
 {
     private readonly string _text;
@@ -19,10 +19,10 @@ public sealed class IpBlock : IEquatable<IpBlock>
 
     public Cidr Cidr { get; }
 
-    /// <summary>Without those that lie within others, in order.</summary>
+    /// <summary>The excluded CIDRs, sorted, without those that are contained in others.</summary>
     public ImmutableArray<Cidr> Except { get; }
 
-    /// <summary>What is left, as the fewest blocks.</summary>
+    /// <summary>The remaining addresses, as the fewest possible CIDRs.</summary>
     public ImmutableSortedSet<PolicyPeer> Peers => _peers ??= [.. CidrSets.Subtract(Cidr, Except).Select(block => new PolicyPeer(block))];
 
     public bool Contains(IpAddress address)

@@ -3,15 +3,15 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
-/// <summary>The pods of one namespace, found by their labels.</summary>
+/// <summary>The pods of one namespace, indexed by label.</summary>
 internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> labels)
 {
     private readonly Dictionary<string, PodInfo> _pods = new(StringComparer.Ordinal);
 
-    /// <summary>Pods' names by a label's value, for the keys that selectors have asked for: most labels are never asked for.</summary>
+    /// <summary>Pod names by label value, only for the keys that selectors have used: most labels are never queried.</summary>
     private readonly Dictionary<string, Dictionary<string, HashSet<string>>> _byLabel = new(StringComparer.Ordinal);
 
-    /// <summary>The namespace's own.</summary>
+    /// <summary>The namespace's own labels.</summary>
     public ImmutableSortedDictionary<string, string> Labels { get; set; } = labels;
 
     /// <summary>Whether the namespace's object has been read.</summary>

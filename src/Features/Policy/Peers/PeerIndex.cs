@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>The cluster's pods, namespaces and nodes as the other side of rules, and its Services. Used on one loop.</summary>
+/// <summary>Indexes the cluster's pods, namespaces and nodes as peers of rules, and its Services. Used on one loop.</summary>
 /// <remarks>
-/// A change of one pod touches only the followed sets that it enters, leaves or is in, found by labels. A namespace's change touches its pods in the sets
-/// that begin or cease to mean the namespace. Of several pods that name an address, only the one that has it is there with it.
+/// A pod change touches only the followed sets that the pod enters, leaves or is in, which are found by label. A namespace change touches its pods in the
+/// sets that start or stop selecting the namespace. If several pods claim an address, it is indexed only for its owner.
 /// </remarks>
 public sealed class PeerIndex
 {
@@ -21,7 +21,7 @@ public sealed class PeerIndex
     private readonly ServiceIndex _services = new();
     private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _serviceAddresses = new(StringComparer.Ordinal);
 
-    /// <summary>A namespace's labels. Until they are known, it has only its name as one.</summary>
+    /// <summary>Sets a namespace's labels. Until they are known, its only label is its name.</summary>
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels)
     {
         var ns = Namespace(name);
@@ -64,14 +64,14 @@ public sealed class PeerIndex
             Replace(old, null);
     }
 
-    /// <param name="ports">Null: it is gone, or has no address of its own.</param>
+    /// <param name="ports">Null if the Service was deleted or has no ClusterIP.</param>
     public void SetService(string ns, string name, ServicePorts? ports) => Replace(_services.SetService(ns, name, ports));
 
     /// <param name="name">The EndpointSlice's name.</param>
-    /// <param name="endpoints">Null: it is gone, or has none outside of the pods' addresses.</param>
+    /// <param name="endpoints">Null if the slice was deleted or has no endpoints outside the pod network.</param>
     public void SetEndpoints(string ns, string name, OutsideEndpoints? endpoints) => Replace(_services.SetSlice(ns, name, endpoints));
 
-    /// <summary>The blocks of one ServiceCIDR; none: it is gone.</summary>
+    /// <summary>Sets the CIDRs of one ServiceCIDR; empty if it was deleted.</summary>
     public void SetServiceAddresses(string name, ImmutableArray<Cidr> blocks)
     {
         var old = _serviceAddresses.GetValueOrDefault(name, []);
@@ -83,7 +83,7 @@ public sealed class PeerIndex
             Replace(set, old, @new);
     }
 
-    /// <summary>Keeps the selector's members up to date until each call has had its <see cref="Unfollow"/>.</summary>
+    /// <summary>Keeps the selector's members up to date until every call has been matched by an <see cref="Unfollow"/>.</summary>
     public void Follow(PeerSelector selector)
     {
         if (!_sets.TryGetValue(selector, out var set))
@@ -110,7 +110,7 @@ public sealed class PeerIndex
             _ofNodes.Remove(labels, set);
     }
 
-    /// <summary>The members now. Those of a selector that nobody follows are looked for each time.</summary>
+    /// <summary>The current members. For a selector that is not followed, they are computed on each call.</summary>
     public ImmutableSortedSet<PolicyPeer> Members(PeerSelector selector) =>
         _sets.TryGetValue(selector, out var set) ? set.Members : [.. Find(selector)];
 
@@ -150,7 +150,7 @@ public sealed class PeerIndex
         }
     }
 
-    /// <summary>Puts one pod in the place of the other, and gives others what they have by that.</summary>
+    /// <summary>Replaces a pod, and updates the other pods that gain or lose addresses as a result.</summary>
     private void Replace(PodInfo? old, PodInfo? @new)
     {
         var others = _holders.Replace(old, @new);
@@ -162,14 +162,14 @@ public sealed class PeerIndex
         }
         var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_holders.Reduce(o)))
             .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _holders.Reduce(@new))).ToArray();
-        // First who gets an address, so that one that stays in a set never leaves it.
+        // Update the pods that gain addresses first, so that an address that stays in a set never leaves it.
         foreach (var (otherNs, other, pod) in changes.OrderByDescending(c => CountOf(c.Pod) - CountOf(_namespaces.GetValueOrDefault(c.Namespace)?.Get(c.Name))))
             Put(otherNs, other, pod);
 
         static int CountOf(PodInfo? pod) => pod is null ? 0 : pod.Addresses.Length + pod.Networks.Values.Sum(a => a.Length);
     }
 
-    /// <param name="pod">With the addresses that it has; null: it is gone.</param>
+    /// <param name="pod">The pod with only the addresses that it owns; null if it was deleted.</param>
     private void Put(string name, string podName, PodInfo? pod)
     {
         var ns = Namespace(name);

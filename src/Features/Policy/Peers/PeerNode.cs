@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A node as the other side of rules. These name it by its own addresses, but pods and node reach each other by some of the pods' addresses.</summary>
-/// <param name="Addresses">Its own.</param>
-/// <param name="Identities">From which it speaks to pods, and where they reach it too.</param>
-/// <param name="Gateways">Where pods reach it too. What comes from there is masqueraded, and somebody else's.</param>
+/// <summary>A node as a peer of rules. Rules name it by its own addresses, but it communicates with pods through addresses in the pod CIDR.</summary>
+/// <param name="Addresses">The node's own addresses.</param>
+/// <param name="Identities">Its source addresses towards pods, at which pods can also reach it.</param>
+/// <param name="Gateways">Further addresses at which pods reach it. Traffic from them is masqueraded and originates elsewhere.</param>
 public sealed record PeerNode(ImmutableArray<IpAddress> Addresses, ImmutableArray<IpAddress> Identities, ImmutableArray<IpAddress> Gateways);

@@ -5,13 +5,13 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>
-/// Who is meant on the other side of a rule. Its text is canonical and names the set in the journal, and <see cref="Parse"/> reads it back, so that another
-/// agent can be asked for its members.
+/// Selects the peers of a rule. Its text is canonical and names the set in the journal. <see cref="Parse"/> reads the text back, so that the members can be
+/// requested from another agent.
 /// </summary>
 /// <remarks>
-/// <c>pods app=web in namespace shop</c>, <c>pods in namespaces team=a,env in (x,y)</c>, <c>port http/tcp of pods</c>, <c>nodes zone=a</c>. Behind these,
-/// <c>at 10.0.0.0/8 except 10.1.0.0/16</c> leaves only addresses of a block, and <c>on shop/lan</c> means the pods' addresses on that network attachment.
-/// There may be several ports and attachments, separated by commas. The <see cref="ServiceSets"/> are selectors too, which no rule names.
+/// <c>pods app=web in namespace shop</c>, <c>pods in namespaces team=a,env in (x,y)</c>, <c>port http/tcp of pods</c>, <c>nodes zone=a</c>. The suffix
+/// <c>at 10.0.0.0/8 except 10.1.0.0/16</c> keeps only addresses in a block, and <c>on shop/lan</c> selects the pods' addresses on that network attachment.
+/// There may be several ports and attachments, separated by commas. The <see cref="ServiceSets"/> are selectors too, but no rule names them.
 /// </remarks>
 public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSelector>
 {
@@ -29,7 +29,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
 
     private PeerSelector(string services) => (_text, Ports, Attachments) = (services, [], []);
 
-    /// <summary>What a node must know of Services to judge connections to them.</summary>
+    /// <summary>The Services that a node must know in order to evaluate connections to them.</summary>
     public static PeerSelector OutsideServices { get; } = new(ServiceSets.Outside);
 
     /// <inheritdoc cref="ServiceSets.Addresses"/>
@@ -44,10 +44,10 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     /// <summary>Whether it is one of the <see cref="ServiceSets"/>.</summary>
     public bool IsOfServices => Scope is null && NodeLabels is null;
 
-    /// <summary>Empty: the rule says which ports. Else each peer has the pod's port of such a name, and pods without one are no peers.</summary>
+    /// <summary>Empty if the rule specifies the ports. Otherwise each peer has the pod's port of that name, and pods without one are excluded.</summary>
     public ImmutableArray<PortName> Ports { get; }
 
-    /// <summary>Null: addresses everywhere.</summary>
+    /// <summary>Null if addresses are not restricted to a block.</summary>
     public IpBlock? Block { get; }
 
     /// <summary>The network attachments, <c>namespace/name</c>, on which the pods' addresses count; empty: the default network.</summary>
@@ -60,7 +60,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     /// <inheritdoc cref="ServiceSets.EndpointsOf"/>
     public static PeerSelector EndpointsOf(PolicyPeer service) => new(ServiceSets.EndpointsOf(service));
 
-    /// <exception cref="FormatException">It is no selector's text.</exception>
+    /// <exception cref="FormatException">The text is not a valid selector.</exception>
     public static PeerSelector Parse(string text) => PeerSelectorText.Parse(text);
 
     /// <exception cref="InvalidOperationException">It selects nodes, whose ports have no names.</exception>
@@ -74,7 +74,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     public PeerSelector On(IEnumerable<string> attachments) =>
         new(RequirePods(), null, Ports, Block, [.. attachments.Distinct().Order(StringComparer.Ordinal)]);
 
-    /// <summary>What a pod that is in <see cref="Scope"/> adds to the members.</summary>
+    /// <summary>The members that a pod in <see cref="Scope"/> contributes.</summary>
     public IEnumerable<PolicyPeer> PeersOf(PodInfo pod)
     {
         if (pod.IsHostNetwork)

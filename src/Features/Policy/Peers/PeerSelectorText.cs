@@ -6,8 +6,8 @@ namespace Fabric.Policy;
 
 /// <summary>Reads the text of a <see cref="PeerSelector"/>.</summary>
 /// <remarks>
-/// No text has two readings, also not with labels named <c>in</c>, <c>at</c> or <c>on</c>: a space within a selector's labels only stands before
-/// <c>in (</c> and <c>notin (</c>, and the words that end them are followed by something else.
+/// The grammar is unambiguous, even with labels named <c>in</c>, <c>at</c> or <c>on</c>: within a selector's labels, a space only precedes <c>in (</c> and
+/// <c>notin (</c>, and the keywords that end the labels are never followed by a parenthesis.
 /// </remarks>
 internal static partial class PeerSelectorText
 {

@@ -4,7 +4,7 @@ namespace Fabric.Policy;
 
 /// <summary>The members of one followed selector.</summary>
 /// <remarks>
-/// An address may come twice: a new pod can have it before the end of the old one is known. It stays until the last one gives it up.
+/// An address may be added twice, because a new pod can get it before the old pod's deletion is known. It stays until the last pod releases it.
 /// </remarks>
 internal sealed class PeerSet(PeerSelector selector)
 {
@@ -12,7 +12,7 @@ internal sealed class PeerSet(PeerSelector selector)
 
     public PeerSelector Selector => selector;
 
-    /// <summary>How many follow it.</summary>
+    /// <summary>The number of followers.</summary>
     public int Followers { get; set; }
 
     public ImmutableSortedSet<PolicyPeer> Members { get; private set; } = [];
@@ -33,7 +33,7 @@ internal sealed class PeerSet(PeerSelector selector)
     {
         var before = Members;
         var members = before.ToBuilder();
-        // First what comes, so that an address that stays never leaves.
+        // Add before removing, so that an unchanged address never leaves the set.
         foreach (var peer in @new)
         {
             if (!members.Add(peer))

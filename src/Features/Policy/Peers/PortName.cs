@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A container port's name as a rule has it, written as <c>http/tcp</c>, or <c>http</c> for every protocol.</summary>
+/// <summary>A named container port in a rule, written as <c>http/tcp</c>, or <c>http</c> for every protocol.</summary>
 /// <param name="Protocol">An IP protocol number; null: any.</param>
 public readonly record struct PortName(string Name, byte? Protocol = null)
 {

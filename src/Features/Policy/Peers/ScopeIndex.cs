@@ -3,20 +3,20 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
-/// <summary>Finds the items whose <see cref="PodScope"/> has a given pod.</summary>
+/// <summary>Finds the items whose <see cref="PodScope"/> contains a given pod.</summary>
 internal sealed class ScopeIndex<T>
     where T : notnull
 {
-    /// <summary>Those of one namespace.</summary>
+    /// <summary>Items that are limited to one namespace.</summary>
     private readonly Dictionary<string, SelectorIndex<Entry>> _within = new(StringComparer.Ordinal);
 
-    /// <summary>Those that ask for a namespace's label.</summary>
+    /// <summary>Items that require a namespace label.</summary>
     private readonly SelectorIndex<Entry> _byNamespaceLabel = new();
 
-    /// <summary>Those that only exclude some namespaces, or none, by the pods' labels.</summary>
+    /// <summary>Items that at most exclude some namespaces, indexed by pod label.</summary>
     private readonly SelectorIndex<Entry> _byPodLabel = new();
 
-    /// <summary>The ones among those that exclude some.</summary>
+    /// <summary>The subset of those items that exclude some namespaces.</summary>
     private readonly HashSet<Entry> _excluding = [];
 
     public void Add(PodScope scope, T item)
@@ -71,10 +71,10 @@ internal sealed class ScopeIndex<T>
         return candidates.Where(entry => entry.Scope.Matches(ns, namespaceLabels, podLabels)).Select(entry => entry.Item);
     }
 
-    /// <summary>All items that are of this namespace alone.</summary>
+    /// <summary>All items that are limited to this namespace.</summary>
     public IEnumerable<T> Within(string ns) => _within.TryGetValue(ns, out var own) ? own.All.Select(entry => entry.Item) : [];
 
-    /// <summary>All items that may mean a namespace with these labels, and not every namespace.</summary>
+    /// <summary>All items that may select a namespace with these labels, except those that select every namespace.</summary>
     public IEnumerable<T> ByNamespaceLabels(ImmutableSortedDictionary<string, string> labels) =>
         _byNamespaceLabel.Candidates(labels).Concat(_excluding).Select(entry => entry.Item);
 

@@ -3,8 +3,8 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
-/// <summary>Finds the items whose selectors may match given labels, without a look at the others.</summary>
-/// <remarks>Each item stands under the values of one label that it requires, and only those that require none are always looked at.</remarks>
+/// <summary>Finds the items whose selectors may match given labels, without scanning the others.</summary>
+/// <remarks>Each item is indexed by the values of one label that it requires. Only items that require no label are always checked.</remarks>
 internal sealed class SelectorIndex<T>
     where T : notnull
 {

@@ -4,15 +4,15 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A Service's address and port, with those of its endpoints that are outside of the pods' addresses.</summary>
+/// <summary>A Service's address and port, with its endpoints outside the pod network.</summary>
 internal sealed record ServiceEndpoints(PolicyPeer Service, ImmutableArray<PolicyPeer> Endpoints);
 
 /// <param name="Service">Its address and port.</param>
-/// <param name="Old">Its endpoints outside.</param>
+/// <param name="Old">Its previous endpoints outside the pod network.</param>
 internal readonly record struct ServiceChange(PolicyPeer Service, ImmutableArray<PolicyPeer> Old, ImmutableArray<PolicyPeer> New);
 
-/// <summary>Finds out which Services have endpoints outside of the pods' addresses.</summary>
-/// <remarks>A Service and its EndpointSlices come in any order, so it keeps all Services, and of the slices only those with such endpoints.</remarks>
+/// <summary>Determines which Services have endpoints outside the pod network.</summary>
+/// <remarks>A Service and its EndpointSlices arrive in any order, so the index keeps all Services, but only the slices with such endpoints.</remarks>
 internal sealed class ServiceIndex
 {
     private readonly Dictionary<(string Namespace, string Name), Entry> _services = [];
@@ -22,12 +22,12 @@ internal sealed class ServiceIndex
     /// <summary>All ports that have such endpoints.</summary>
     public IEnumerable<ServiceEndpoints> Outside => _outside.SelectMany(entry => entry.Outside);
 
-    /// <param name="ports">Null: it is gone, or has no address.</param>
-    /// <returns>What has changed by that.</returns>
+    /// <param name="ports">Null if the Service was deleted or has no address.</param>
+    /// <returns>The resulting changes.</returns>
     public IReadOnlyList<ServiceChange> SetService(string ns, string name, ServicePorts? ports) =>
         Change(ns, name, entry => entry.Ports = ports);
 
-    /// <param name="endpoints">Null: it is gone, or has none outside.</param>
+    /// <param name="endpoints">Null if the slice was deleted or has no endpoints outside the pod network.</param>
     /// <returns><inheritdoc cref="SetService" path="/returns"/></returns>
     public IReadOnlyList<ServiceChange> SetSlice(string ns, string slice, OutsideEndpoints? endpoints)
     {

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A Service's own addresses, each of which has each port.</summary>
+/// <summary>A Service's ClusterIPs and ports. Every port applies to every address.</summary>
 public sealed record ServicePorts(ImmutableArray<IpAddress> Addresses, ImmutableArray<NamedPort> Ports);
 
-/// <summary>Endpoints outside of the pods' addresses, each of which has each port.</summary>
+/// <summary>Endpoints outside the pod network. Every port applies to every address.</summary>
 /// <param name="Service">The Service's name; its namespace is that of the EndpointSlice.</param>
-/// <param name="Ports">With the names that the Service's ports have.</param>
+/// <param name="Ports">Named like the Service's ports.</param>
 public sealed record OutsideEndpoints(string Service, ImmutableArray<IpAddress> Addresses, ImmutableArray<NamedPort> Ports);

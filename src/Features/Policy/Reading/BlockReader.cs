@@ -4,11 +4,11 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads blocks of addresses as the Kubernetes API means them.</summary>
+/// <summary>Parses CIDRs and IP blocks as the Kubernetes API interprets them.</summary>
 internal static class BlockReader
 {
     /// <summary>An ipBlock of a NetworkPolicy.</summary>
-    /// <returns>Null: it can't be read. It matches nothing then, also where only an exception is wrong: nobody knows what that was to keep out.</returns>
+    /// <returns>Null if it is invalid. It then matches nothing, even if only an exception is invalid, because the addresses to exclude are unknown.</returns>
     public static IpBlock? Read(ObjectField field)
     {
         if (!field.HasOnly("cidr", "except") || ReadCidr(field["cidr"]) is not { } cidr || field["except"].Items(int.MaxValue) is not { } items)
@@ -18,8 +18,8 @@ internal static class BlockReader
     }
 
     /// <remarks>
-    /// The API server accepts addresses within the block, and reads octets with leading zeros as decimal numbers. So 10.1.2.3/8 is 10.0.0.0/8, and
-    /// 010.0.0.0/8 too.
+    /// The API server accepts CIDRs with host bits set, and reads octets with leading zeros as decimal numbers. So both 10.1.2.3/8 and 010.0.0.0/8 mean
+    /// 10.0.0.0/8.
     /// </remarks>
     public static Cidr? ReadCidr(ObjectField field)
     {

@@ -7,8 +7,9 @@ namespace Fabric.Policy;
 
 /// <summary>Reads the spec of a ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2).</summary>
 /// <remarks>
-/// A rule matches what its object certainly says: what can't be read matches nothing. Only for what a newer version of the API may mean, the API asks more:
-/// an Accept matches nothing at all then, and a Deny or Pass denies everything. Without tier, priority or subject, a policy has no rules.
+/// A rule matches only what its object clearly specifies: invalid parts match nothing. For fields that may come from a newer API version, the API requires
+/// failing closed: an Accept rule then matches nothing at all, and a Deny or Pass rule denies everything. A policy without a tier, priority or subject has
+/// no rules.
 /// </remarks>
 internal static class ClusterPolicyReader
 {
@@ -103,7 +104,7 @@ internal static class ClusterPolicyReader
         }
     }
 
-    /// <summary>What a newer version of the API has put into the rule; null: nothing.</summary>
+    /// <summary>The part of the rule that comes from a newer API version; null if there is none.</summary>
     private static ObjectField? NewerPart(ObjectField rule, string peersName, PolicyDirection direction)
     {
         if (rule.IsNewer("name", "action", peersName, "protocols"))
@@ -131,7 +132,7 @@ internal static class ClusterPolicyReader
         }
         return null;
 
-        // What is no list is noted where it is read.
+        // A field that is not a list is reported where it is parsed.
         static ImmutableArray<ObjectField> ItemsOf(ObjectField list) => list.HasItems ? list.Items(int.MaxValue) ?? [] : [];
     }
 

@@ -5,11 +5,11 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads the spec of a NetworkPolicy (networking.k8s.io/v1). That of a MultiNetworkPolicy is the same.</summary>
-/// <remarks>What can't be read allows nothing: a peer, a port, or the whole rule if its lists are wrong.</remarks>
+/// <summary>Reads the spec of a NetworkPolicy (networking.k8s.io/v1). A MultiNetworkPolicy has the same spec.</summary>
+/// <remarks>An invalid part allows nothing, whether it is a peer, a port, or a whole rule with invalid lists.</remarks>
 internal sealed class NamespacedPolicyReader
 {
-    /// <summary>Each exception can divide its block into as many parts as its prefix is longer.</summary>
+    /// <summary>Each exception can split its block into as many CIDRs as the difference between their prefix lengths.</summary>
     private const int MaxExceptions = 2000;
     private const int MaxRules = 2000;
     private const int MaxPeers = 2000;
@@ -44,7 +44,7 @@ internal sealed class NamespacedPolicyReader
         };
     }
 
-    /// <summary>Without explicit types, a policy is about ingress, and about egress if it has rules for that.</summary>
+    /// <summary>Without explicit types, a policy applies to ingress, and also to egress if it has egress rules.</summary>
     private static (bool IsIngress, bool IsEgress) Types(ObjectField spec)
     {
         var types = spec["policyTypes"].Items(int.MaxValue);

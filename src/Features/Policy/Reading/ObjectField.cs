@@ -3,8 +3,8 @@ using System.Text.Json;
 
 namespace Fabric.Policy;
 
-/// <summary>A field of an API object, which knows where it stands and notes what is wrong with it.</summary>
-/// <remarks>Its reading methods give null for what they can't read, and have noted why. A field that is null in the JSON is missing, as in the API.</remarks>
+/// <summary>A field of an API object, which knows its path and records its validation errors.</summary>
+/// <remarks>The read methods return null for an invalid value, and record why. As in the API, a field that is null in the JSON counts as missing.</remarks>
 internal sealed class ObjectField(string path, JsonElement value, ProblemList problems)
 {
     private const int LongestValue = 100;
@@ -18,12 +18,12 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
 
     public void Wrong(string message) => problems.Add(new PolicyProblem(path, Shown(), message));
 
-    /// <summary>Whether it is an object, with none but these fields. An unknown one may limit what the others say, so nothing is made of them then.</summary>
+    /// <summary>Whether it is an object with only these fields. An unknown field may restrict the others, so they are all ignored in that case.</summary>
     public bool HasOnly(params ReadOnlySpan<string> known) => Check(known, $"so {path} matches nothing");
 
     /// <summary>
-    /// Whether it is an object that only a newer version of the API explains: it has other fields than these, or none at all. An API server leaves an
-    /// object empty if its CRD does not know the field that was in it.
+    /// Whether it is an object from a newer API version: it has fields other than these, or none at all. An API server leaves an object empty if its CRD
+    /// does not know the field that was in it.
     /// </summary>
     public bool IsNewer(params ReadOnlySpan<string> known)
     {
@@ -39,11 +39,11 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         return isEmpty;
     }
 
-    /// <summary>Notes fields that are none of these. What the others say holds all the same.</summary>
+    /// <summary>Reports unknown fields. The known fields still apply.</summary>
     public void Expect(params ReadOnlySpan<string> known) => Check(known, "so it has no effect");
 
     /// <summary>The elements of a list; none if it is missing.</summary>
-    /// <param name="most">Elements beyond are left out.</param>
+    /// <param name="most">Elements beyond this limit are ignored.</param>
     public ImmutableArray<ObjectField>? Items(int most)
     {
         if (IsMissing)
@@ -59,7 +59,7 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         return [.. value.EnumerateArray().Take(most).Select((item, index) => new ObjectField($"{path}[{index}]", item, problems))];
     }
 
-    /// <summary>The fields of an object whose names are data.</summary>
+    /// <summary>The entries of an object that is used as a map.</summary>
     public IEnumerable<KeyValuePair<string, ObjectField>> Entries() =>
         value.EnumerateObject().Select(e => KeyValuePair.Create(e.Name, new ObjectField($"{path}[{e.Name}]", e.Value, problems)));
 
@@ -71,7 +71,7 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
 
     public bool Is(string text) => IsText && value.ValueEquals(text);
 
-    /// <param name="what">What it must be, for the problem's message.</param>
+    /// <param name="what">A description of the expected value, for the error message.</param>
     public string? Text(string what)
     {
         if (IsText)

@@ -5,14 +5,14 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads policies as people write them, before the API server has checked them.</summary>
+/// <summary>Reads policy manifests that the API server has not validated yet.</summary>
 public static partial class PolicyManifest
 {
     private static readonly ImmutableArray<ResourceKind> Kinds =
         [NetworkPolicyObject.Resource, ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource];
 
-    /// <param name="ns">The namespace of a policy that names none.</param>
-    /// <returns>Null: the object is no policy. What is wrong with one is in its <see cref="PolicyDefinition.Problems"/>.</returns>
+    /// <param name="ns">The namespace of a policy that specifies none.</param>
+    /// <returns>Null if the object is not a policy. A policy's errors are in its <see cref="PolicyDefinition.Problems"/>.</returns>
     public static PolicyDefinition? Read(JsonElement o, string ns)
     {
         if (o.ValueKind != JsonValueKind.Object || Kinds.FirstOrDefault(k => k.Kind == Text(o, "kind")) is not { } kind)
@@ -32,7 +32,7 @@ public static partial class PolicyManifest
         return policy with { Problems = [.. problems.ToImmutable(), .. policy.Problems] };
     }
 
-    /// <param name="ns">Null: the kind has no namespaces.</param>
+    /// <param name="ns">Null if the kind is cluster-scoped.</param>
     private static ObjectMeta Metadata(ObjectField metadata, string? ns)
     {
         var name = Name(metadata["name"], "a lower-case name of letters, digits, '-' and '.', which is the policy's own");

@@ -4,15 +4,14 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads policies. Nothing in an object makes this fail: what is wrong with it becomes a problem, and all that can be read holds.</summary>
+/// <summary>Reads policies. Invalid input never makes this fail: each error is recorded as a problem, and the valid parts still apply.</summary>
 public static partial class PolicyReader
 {
     /// <summary>The annotation with the network attachments that a MultiNetworkPolicy is for: a list of <c>namespace/name</c> or <c>name</c>.</summary>
     public const string PolicyFor = "k8s.v1.cni.cncf.io/policy-for";
 
     /// <summary>
-    /// The annotation by which a Namespace asks to log what its isolated pods drop, and a ClusterNetworkPolicy what it denies: <c>true</c> or
-    /// <c>false</c>.
+    /// The annotation that turns on drop logging for a Namespace's isolated pods, or for a ClusterNetworkPolicy's Deny rules: <c>true</c> or <c>false</c>.
     /// </summary>
     public const string LogDrops = "fabric.cni.dev/log-drops";
 
@@ -34,10 +33,10 @@ public static partial class PolicyReader
         return Finish(policy with { LogsDrops = logsDrops }, o.Metadata, problems);
     }
 
-    /// <summary>What an object's annotation <see cref="LogDrops"/> says, and what is wrong with it.</summary>
+    /// <summary>The value of an object's <see cref="LogDrops"/> annotation, and its error, if any.</summary>
     public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => Flag(metadata, LogDrops, "dropped packets are not logged");
 
-    /// <summary>What an object's annotation <see cref="Audit"/> says, and what is wrong with it.</summary>
+    /// <summary>The value of an object's <see cref="Audit"/> annotation, and its error, if any.</summary>
     public static (bool IsAudited, PolicyProblem? Problem) IsAudited(ObjectMeta metadata) => Flag(metadata, Audit, "audit mode is off");
 
     public static PolicyDefinition Read(MultiNetworkPolicyObject o)

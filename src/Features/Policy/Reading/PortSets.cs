@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies of all kinds share about ports.</summary>
+/// <summary>Port handling that all policy kinds share.</summary>
 internal static partial class PortSets
 {
-    /// <summary>The same ports in order, none of them twice. Neighbours stay as they were written.</summary>
+    /// <summary>Sorts the ports and merges overlapping ranges. Adjacent ranges stay as they were written.</summary>
     public static ImmutableArray<PortRange> Union(IEnumerable<PortRange> ports)
     {
         var union = ImmutableArray.CreateBuilder<PortRange>();

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>What is wrong with one object, at most <see cref="Most"/> things, because people read them.</summary>
+/// <summary>The errors of one object, limited to <see cref="Most"/> to keep them readable.</summary>
 internal sealed class ProblemList
 {
     public const int Most = 50;

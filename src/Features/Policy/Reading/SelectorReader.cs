@@ -10,7 +10,7 @@ internal static partial class SelectorReader
     private const int MaxRequirements = 1000;
     private const int MaxValues = 10_000;
 
-    /// <returns>Null: it can't be read. A missing selector is the empty one; where that has another meaning, the caller asks first.</returns>
+    /// <returns>Null if it is invalid. A missing selector counts as empty; callers that need another meaning check for it first.</returns>
     public static LabelSelector? Read(ObjectField field)
     {
         if (field.IsMissing)
@@ -24,7 +24,7 @@ internal static partial class SelectorReader
         else if (!labels.IsMissing)
             labels.Wrong("must be an object of labels");
         var isReadable = labels.IsObject || labels.IsMissing;
-        // A requirement too many would be one that is not asked for.
+        // The list is not truncated, because an omitted requirement would not be checked.
         if (field["matchExpressions"].Items(int.MaxValue) is not { } expressions)
             return null;
         if (expressions.Length > MaxRequirements)

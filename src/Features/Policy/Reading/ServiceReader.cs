@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Reads what policies need to know of Services. What can't be read is left out: kube-proxy does not serve it either.</summary>
+/// <summary>Reads the Service data that policies need. Invalid parts are skipped, because kube-proxy does not serve them either.</summary>
 public static class ServiceReader
 {
     /// <returns>Null if the Service has no address of its own: it is headless, or an ExternalName.</returns>
@@ -16,8 +16,8 @@ public static class ServiceReader
         return addresses.IsEmpty || ports.IsEmpty ? null : new ServicePorts(addresses, ports);
     }
 
-    /// <summary>The endpoints outside of the pods' addresses, ready or not, because one that is not may be so at any moment.</summary>
-    /// <param name="pods">The blocks of all pods' addresses.</param>
+    /// <summary>The endpoints outside the pod network, ready or not, because an endpoint may become ready at any moment.</summary>
+    /// <param name="pods">The CIDRs of all pod addresses.</param>
     /// <returns>Null if there are none.</returns>
     public static OutsideEndpoints? Read(EndpointSliceObject slice, ImmutableArray<Cidr> pods)
     {
@@ -27,7 +27,7 @@ public static class ServiceReader
         return addresses.Count == 0 || Ports(slice.Ports) is not { IsEmpty: false } ports ? null : new OutsideEndpoints(service, [.. addresses], ports);
     }
 
-    /// <summary>The blocks of the API's ServiceCIDRs.</summary>
+    /// <summary>The CIDRs of a ServiceCIDR object.</summary>
     public static ImmutableArray<Cidr> Read(ServiceCidrObject range) =>
         [.. (range.Spec?.Cidrs ?? []).Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
 

@@ -6,8 +6,8 @@ namespace Fabric.Policy;
 
 /// <summary>The cluster's policies as one node applies them to its pods. Used on one loop; no clock, no I/O.</summary>
 /// <remarks>
-/// Tell it all policies, all namespaces and the node's pods before the first <see cref="ChangeFrom"/>, which would free pods that it has not heard of. The
-/// members of the <see cref="Followed"/> sets may come later: what the journal has of them holds until then.
+/// Set all policies, all namespaces and the node's pods before the first <see cref="ChangeFrom"/>, which would remove the policies of unknown pods. The
+/// members of the <see cref="Followed"/> sets may arrive later. Until then, the members in the journal stay in effect.
 /// </remarks>
 public sealed class NodePolicies
 {
@@ -24,12 +24,10 @@ public sealed class NodePolicies
 
     public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
-    /// <summary>
-    /// The sets that rules of this node's pods name, except blocks of addresses, which need nobody's answer; and what is to be known of Services.
-    /// </summary>
+    /// <summary>The sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.</summary>
     public ImmutableSortedSet<PeerSelector> Followed => _rules.Sets.Followed;
 
-    /// <summary>Those of <see cref="Followed"/> whose members nobody has said yet. A rule matches nobody of them, unless the journal knows some.</summary>
+    /// <summary>The <see cref="Followed"/> sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
     public ImmutableArray<PeerSelector> Awaited => [.. _rules.Sets.Awaited];
 
     /// <summary>A new or changed policy.</summary>
@@ -46,8 +44,8 @@ public sealed class NodePolicies
         Replace(old, null);
     }
 
-    /// <summary>A namespace's labels. Until they are known, it has only its name as one.</summary>
-    /// <param name="logsDrops">Whether to log what its isolated pods drop.</param>
+    /// <summary>Sets a namespace's labels. Until they are known, its only label is its name.</summary>
+    /// <param name="logsDrops">Whether to log the dropped packets of its isolated pods.</param>
     /// <param name="isAudited">Whether its own policies are in audit mode. That never extends to ClusterNetworkPolicies.</param>
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels, bool logsDrops = false, bool isAudited = false)
     {
@@ -71,7 +69,7 @@ public sealed class NodePolicies
             Select(pod);
     }
 
-    /// <summary>A pod of this node, also before it has an address.</summary>
+    /// <summary>Sets a pod of this node, which need not have an address yet.</summary>
     public void SetPod(PodInfo pod)
     {
         var entry = _pods.Add(pod.Namespace, pod.Name);
@@ -95,8 +93,8 @@ public sealed class NodePolicies
         Select(entry);
     }
 
-    /// <summary>The members of a <see cref="Followed"/> set; those of others are not kept.</summary>
-    /// <remarks>That may add to what is followed: the Services with endpoints outside come before their endpoints.</remarks>
+    /// <summary>Sets the members of a <see cref="Followed"/> set. Members of other sets are ignored.</summary>
+    /// <remarks>This may add followed sets: the Services with endpoints outside the pod network arrive before their endpoints.</remarks>
     public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
         _rules.Sets.SetMembers(selector, members);
@@ -110,9 +108,9 @@ public sealed class NodePolicies
     /// <summary>Whether any policy can select pods, here or elsewhere.</summary>
     public bool AnyExist => _policies.Values.Any(p => p.Definition.Subject is not null);
 
-    /// <summary>Which virtual network a network attachment leads to. MultiNetworkPolicies for it apply there.</summary>
+    /// <summary>Sets the virtual network of a network attachment. MultiNetworkPolicies for the attachment apply on that network.</summary>
     /// <param name="attachment"><c>namespace/name</c> of the NetworkAttachmentDefinition.</param>
-    /// <param name="network">Null: none of Fabric's.</param>
+    /// <param name="network">Null if it is not a Fabric network.</param>
     public void SetAttachmentNetwork(string attachment, NetworkName? network)
     {
         if (network is { } known ? _attachments.TryGetValue(attachment, out var old) && old == known : !_attachments.ContainsKey(attachment))
@@ -123,13 +121,13 @@ public sealed class NodePolicies
             _attachments.Remove(attachment);
         foreach (var policy in _policies.Values.Where(p => p.Definition.Attachments is not null).ToList())
             Replace(policy.Definition);
-        // Policies for other attachments to the same network ask where the pod's own lead.
+        // Policies for other attachments to the same network depend on the networks of the pod's own attachments.
         foreach (var pod in _pods.In(PodScope.All).Where(pod => pod.Pod?.Networks.ContainsKey(attachment) == true))
             Select(pod);
     }
 
-    /// <summary>What must be journalled so that the node's state becomes right; empty if it is.</summary>
-    /// <param name="because">The object's change that led to it, as a sentence.</param>
+    /// <summary>The change to journal in order to bring the node state up to date; empty if it already is.</summary>
+    /// <param name="because">The object change that caused it, as a sentence.</param>
     public PoliciesChanged ChangeFrom(PolicyState state, string because)
     {
         var (rules, removedRules) = _rules.ChangeFrom(state.Rules, out var hasMoved);
@@ -138,7 +136,7 @@ public sealed class NodePolicies
         return new PoliciesChanged(because, rules, removedRules, sets, removedSets, pods, freedPods);
     }
 
-    /// <summary>Its rule numbers are those of the last <see cref="ChangeFrom"/>.</summary>
+    /// <summary>The result uses the rule ids of the last <see cref="ChangeFrom"/>.</summary>
     public AuditedPolicies Audited()
     {
         var pods = _pods.In(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
@@ -152,7 +150,7 @@ public sealed class NodePolicies
         Replace(old, _policies[policy.Ref] = new NodePolicy(policy, _attachments));
     }
 
-    /// <summary>Selects anew for the pods that one of the two selects.</summary>
+    /// <summary>Recomputes the policies of the pods that either version selects.</summary>
     private void Replace(NodePolicy? old, NodePolicy? @new)
     {
         _services.Replace(old?.Definition, @new?.Definition);
@@ -176,7 +174,7 @@ public sealed class NodePolicies
 
     private void Select(PolicyPods.Entry pod) => Replace(pod, pod.Pod is null ? Closed(pod) : pod.Pod.IsHostNetwork ? [] : Selected(pod, pod.Pod));
 
-    /// <summary>A pod of unknown labels is also closed on each virtual network for which its namespace has policies.</summary>
+    /// <summary>A pod with unknown labels is also closed on each virtual network for which its namespace has policies.</summary>
     private IEnumerable<PodRules> Closed(PolicyPods.Entry pod) =>
         _bySubject.Within(pod.Namespace).Where(p => p.Definition.Attachments is not null).SelectMany(p => p.Networks).Select(n => n.Network)
             .Append(null).Distinct()
@@ -199,8 +197,8 @@ public sealed class NodePolicies
     }
 
     /// <summary>
-    /// Whether the pod's interface on the network came by one of the policy's attachments. The API only says so after the interface is there, so until then
-    /// the policy applies.
+    /// Whether the pod's interface on the network was created through one of the policy's attachments. The API reports this only after the interface
+    /// exists, so the policy applies until then.
     /// </summary>
     private bool IsOn(PodInfo pod, PolicyNetwork on) => on.Network is not { } network
         || on.Attachments.Any(pod.Networks.ContainsKey)
@@ -210,7 +208,7 @@ public sealed class NodePolicies
     {
         var old = pod.Networks;
         pod.Networks = [.. networks];
-        // First what comes, so that a rule that stays keeps its id.
+        // Add before removing, so that a rule that is still used keeps its id.
         foreach (var rule in pod.Networks.SelectMany(n => n.Rules))
             _rules.Use(rule);
         foreach (var rule in old.SelectMany(n => n.Rules))

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A policy with its rules for each network that it is about.</summary>
-/// <param name="attachmentNetworks">The virtual networks to which network attachments lead.</param>
+/// <summary>A policy with its rules for each network that it applies to.</summary>
+/// <param name="attachmentNetworks">The virtual network of each network attachment.</param>
 internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionary<string, NetworkName> attachmentNetworks)
 {
     private ImmutableArray<PolicyNetwork>? _networks;
@@ -13,7 +13,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 
     public PolicyDefinition Definition => definition;
 
-    /// <summary>How many places its ingress rules take, those that match nothing too.</summary>
+    /// <summary>The number of order slots that its ingress rules use, including rules that match nothing.</summary>
     public int IngressPlaces { get; } = PlacesOf(definition, PolicyDirection.Ingress);
 
     /// <inheritdoc cref="IngressPlaces"/>
@@ -36,7 +36,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
         }
     }
 
-    /// <summary>Gives a ClusterNetworkPolicy's first rules their order. The rules of other policies have none, because they add up.</summary>
+    /// <summary>Sets the order of a ClusterNetworkPolicy's first rules. The rules of other policies have no order, because they are additive.</summary>
     /// <returns>Whether a compiled rule moved.</returns>
     public bool MoveTo(int firstIngress, int firstEgress)
     {
@@ -63,5 +63,5 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 }
 
 /// <param name="Network">Null: the default network.</param>
-/// <param name="Attachments">The policy's network attachments that lead to it.</param>
+/// <param name="Attachments">The policy's network attachments for this network.</param>
 internal sealed record PolicyNetwork(NetworkName? Network, ImmutableArray<string> Attachments, ImmutableArray<NodeRule> Rules);

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A rule as a node may apply it. Pods that it judges use it, and only used rules are journalled.</summary>
+/// <summary>A rule that a node can apply. It is in use while it applies to a pod, and only rules in use are journalled.</summary>
 /// <param name="content">With the id 0.</param>
-/// <param name="place">Its number among its object's rules of this direction.</param>
-/// <param name="portNames">Of an ingress rule: the judged pod's own ports that it is about.</param>
+/// <param name="place">Its index among its object's rules of this direction.</param>
+/// <param name="portNames">For an ingress rule: the named ports of the selected pod that it matches.</param>
 internal sealed class NodeRule(
     PolicyRule content, int place, ImmutableArray<PeerSelector> selectors, ImmutableArray<RuleBlock> blocks, ImmutableArray<PortName> portNames)
 {
@@ -15,13 +15,13 @@ internal sealed class NodeRule(
 
     public PolicyRule Content { get; private set; } = content;
 
-    /// <summary>No two rules of a node have the same.</summary>
+    /// <summary>Unique among a node's rules.</summary>
     public RuleKey Key { get; } = RuleKey.Of(content);
 
     /// <summary>The sets in <see cref="PolicyRule.Peers"/> whose members depend on pods and nodes.</summary>
     public ImmutableArray<PeerSelector> Selectors => selectors;
 
-    /// <summary>The sets in <see cref="PolicyRule.Peers"/> that are what they say, but for the nodes.</summary>
+    /// <summary>The sets in <see cref="PolicyRule.Peers"/> that are fixed IP blocks, apart from adjustments for nodes.</summary>
     public ImmutableArray<RuleBlock> Blocks => blocks;
 
     public int Uses { get; set; }
@@ -29,10 +29,10 @@ internal sealed class NodeRule(
     /// <summary>0: none yet.</summary>
     public uint Id { get; set; }
 
-    /// <summary>The rule in the journal's state that is known to be equal; null: compare anew.</summary>
+    /// <summary>The rule in the journal's state that is known to be equal; null if it must be compared again.</summary>
     public PolicyRule? Journalled { get; set; }
 
-    /// <returns>Whether that is news.</returns>
+    /// <returns>Whether the order changed.</returns>
     public bool Reorder(int order)
     {
         if (Content.Order == order)
@@ -48,7 +48,7 @@ internal sealed class NodeRule(
         : pod.Ports.Where(port => portNames.Any(name => name.Matches(port))).Select(port => (PortRange?)port.Port).Distinct();
 }
 
-/// <summary>What stays the same of a rule when its content changes, so that it keeps its id.</summary>
+/// <summary>The identity of a rule, which stays the same when its content changes, so that the rule keeps its id.</summary>
 internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkName? Network, bool HasPortsOfPods) : IComparable<RuleKey>
 {
     public static RuleKey Of(PolicyRule rule) => new(rule.Policy, rule.Part, rule.Network, rule.HasPortsOfPods);

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>What policies mean for a pod on one network.</summary>
+/// <summary>The policies that apply to a pod on one network.</summary>
 /// <param name="network">Null: the default network.</param>
 internal sealed class PodRules(string ns, string name, NetworkName? network)
 {
@@ -25,10 +25,10 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
 
     public IEnumerable<NodeRule> Rules => _rules.Select(r => r.Rule);
 
-    /// <summary>The same with the rules' ids; null: build it anew.</summary>
+    /// <summary>The cached result with the rules' ids; null if it must be rebuilt.</summary>
     public PodPolicies? Built { get; set; }
 
-    /// <summary>Nothing is limited or judged.</summary>
+    /// <summary>Whether the pod is neither closed nor isolated, and has no rules.</summary>
     public bool IsEmpty => !IsClosed && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
 
     public static PodRules Closed(string ns, string name, NetworkName? network, bool logsDrops) =>
@@ -47,10 +47,10 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             _rules.AddRange(rule.PortsOf(pod).Select(port => (rule, port)));
     }
 
-    /// <summary>What the flows enforce.</summary>
+    /// <summary>The policies that the flows enforce.</summary>
     public PodPolicies Build() => Built ??= Build(_audited);
 
-    /// <summary>What they would enforce without audit mode.</summary>
+    /// <summary>The policies that the flows would enforce without audit mode.</summary>
     public PodPolicies BuildAudited() => Build([]);
 
     private PodPolicies Build(HashSet<PolicyRef> audited)
@@ -62,7 +62,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
         {
             IngressPolicies = ingress.IsEmpty ? null : ingress,
             EgressPolicies = egress.IsEmpty ? null : egress,
-            // Nothing is dropped for want of a rule where no policy isolates the pod.
+            // Only an isolated pod has packets dropped because no rule matches.
             LogsDrops = LogsDrops && (isIngressIsolated || isEgressIsolated),
         };
 

@@ -4,17 +4,17 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>One policy, read and checked. What could not be read is in <see cref="Problems"/>, and everything else holds.</summary>
+/// <summary>One parsed and validated policy. Invalid parts are listed in <see cref="Problems"/>, and everything else applies.</summary>
 public sealed record PolicyDefinition
 {
     public required PolicyRef Ref { get; init; }
 
     public PolicyTier Tier { get; init; } = PolicyTier.NetworkPolicy;
 
-    /// <summary>Of a ClusterNetworkPolicy: 0 to 1000, the smallest first.</summary>
+    /// <summary>For a ClusterNetworkPolicy: 0 to 1000, lowest first.</summary>
     public int Priority { get; init; }
 
-    /// <summary>The pods whose traffic it judges; null: none, because it can't be read which.</summary>
+    /// <summary>The pods that it applies to; null (no pods) if the subject is invalid.</summary>
     public PodScope? Subject { get; init; }
 
     public bool IsolatesIngress { get; init; }
@@ -26,7 +26,7 @@ public sealed record PolicyDefinition
     /// <summary>The network attachments of a MultiNetworkPolicy, as <c>namespace/name</c>; null: it is about the default network.</summary>
     public ImmutableArray<string>? Attachments { get; init; }
 
-    /// <summary>Whether to log what its rules deny.</summary>
+    /// <summary>Whether to log the packets that its rules deny.</summary>
     public bool LogsDrops { get; init; }
 
     /// <summary>Audit mode: it neither isolates nor denies, and flow records say what it would drop.</summary>
@@ -35,9 +35,9 @@ public sealed record PolicyDefinition
     public ImmutableArray<PolicyProblem> Problems { get; init; } = [];
 }
 
-/// <summary>Something in a policy that can't be read or is not supported.</summary>
-/// <param name="Field">Where it stands: <c>spec.ingress[0].ports[1].endPort</c>.</param>
-/// <param name="Value">As the object has it, shortened if it is long; empty if it is missing.</param>
+/// <summary>A part of a policy that is invalid or not supported.</summary>
+/// <param name="Field">The field's path: <c>spec.ingress[0].ports[1].endPort</c>.</param>
+/// <param name="Value">The value as written in the object, shortened if it is long; empty if it is missing.</param>
 /// <param name="Message">What is wrong with it, what that means, and what to write instead.</param>
 public sealed record PolicyProblem(string Field, string Value, string Message)
 {
@@ -45,16 +45,16 @@ public sealed record PolicyProblem(string Field, string Value, string Message)
 }
 
 /// <summary>One rule of a policy's object.</summary>
-/// <param name="Part">Where it stands in the spec: <c>ingress[0]</c>.</param>
+/// <param name="Part">Its position in the spec: <c>ingress[0]</c>.</param>
 /// <param name="Place">The number in <paramref name="Part"/>.</param>
 /// <param name="Peers">Null: everyone.</param>
 /// <param name="Ports">Null: every port of every protocol.</param>
 public sealed record RuleDefinition(
     string Part, PolicyDirection Direction, int Place, PolicyAction Action, RulePeers? Peers, RulePorts? Ports);
 
-/// <summary>The other side of a rule, which is in any of these.</summary>
+/// <summary>The peers of a rule, any of which may match.</summary>
 public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, ImmutableArray<IpBlock> Blocks);
 
-/// <summary>The destination's port, which is any of these.</summary>
+/// <summary>The destination ports of a rule, any of which may match.</summary>
 /// <param name="Names">Named ports of the destination's pod.</param>
 public sealed record RulePorts(ImmutableArray<PortRange> Numbers, ImmutableArray<PortName> Names);

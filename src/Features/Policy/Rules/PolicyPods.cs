@@ -3,7 +3,7 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy;
 
-/// <summary>The node's pods with what policies mean for them, and how that differs from the journal's state.</summary>
+/// <summary>The node's pods with their policies, and the difference from the journal's state.</summary>
 internal sealed class PolicyPods
 {
     private readonly SortedDictionary<string, SortedDictionary<string, Entry>> _pods = new(StringComparer.Ordinal);
@@ -30,13 +30,13 @@ internal sealed class PolicyPods
 
     public IEnumerable<Entry> In(string ns) => _pods.TryGetValue(ns, out var pods) ? pods.Values : [];
 
-    /// <summary>All pods in the namespaces that the scope may mean.</summary>
+    /// <summary>All pods in the namespaces that the scope may select.</summary>
     public IEnumerable<Entry> In(PodScope? scope) =>
         scope is null ? [] : scope.Namespace is { } ns ? In(ns) : _pods.Values.SelectMany(pods => pods.Values);
 
     public void Changed() => _equal = null;
 
-    /// <param name="haveIdsMoved">A rule has another id than before.</param>
+    /// <param name="haveIdsMoved">Whether a rule's id has changed.</param>
     public (ImmutableArray<PodPolicies> Changed, ImmutableArray<string> Freed) ChangeFrom(
         ImmutableSortedDictionary<string, PodPolicies> journalled, bool haveIdsMoved)
     {
@@ -69,7 +69,7 @@ internal sealed class PolicyPods
         /// <summary>Null: its labels are not known.</summary>
         public PodInfo? Pod { get; set; }
 
-        /// <summary>One for each network on which policies mean something for it.</summary>
+        /// <summary>One entry for each network on which policies apply to the pod.</summary>
         public ImmutableArray<PodRules> Networks { get; set; } = [];
     }
 }

@@ -2,9 +2,9 @@ namespace Fabric.Policy;
 
 /// <summary>Gives the rules of ClusterNetworkPolicies their order within the tier.</summary>
 /// <remarks>
-/// Each priority has room for <see cref="Room"/> rules in each direction, so a new policy moves only rules of its own priority. Policies of one priority
-/// follow each other by name. Where they are more, the next begins at the priority's first place again: the API leaves it open which of them decides, and
-/// the order within each policy holds.
+/// Each priority has <see cref="Room"/> slots for rules in each direction, so a new policy moves only rules of its own priority. Policies of one priority
+/// are ordered by name. If they need more slots, the next policy wraps around to the priority's first slot: the API does not define which of them wins, and
+/// the order within each policy is preserved.
 /// </remarks>
 internal sealed class PriorityAllocator
 {
@@ -12,8 +12,8 @@ internal sealed class PriorityAllocator
 
     private readonly Dictionary<(PolicyTier, int), SortedList<string, NodePolicy>> _policies = [];
 
-    /// <summary>Puts one policy in the place of the other; null: there is none.</summary>
-    /// <returns>Whether the order of a rule changed that a pod may use.</returns>
+    /// <summary>Replaces one policy with another. Either may be null.</summary>
+    /// <returns>Whether the order changed for a rule that a pod may use.</returns>
     public bool Replace(NodePolicy? old, NodePolicy? @new)
     {
         var hasMoved = false;

@@ -3,10 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>A block of addresses as the other side of a rule.</summary>
+/// <summary>An IP block as a peer of a rule.</summary>
 /// <remarks>
-/// On the default network, a node is in it or not by its own addresses, whatever address its packets have. Where the block says nothing of those, the
-/// packets' address counts, as that of any pod does.
+/// On the default network, a node's own addresses determine whether it is in the block, regardless of the address in its packets. If the block covers none
+/// of them, the address in the packets counts, as it does for a pod.
 /// </remarks>
 internal sealed class RuleBlock : IEquatable<RuleBlock>
 {
@@ -15,17 +15,17 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     private readonly bool _hasGateways;
 
     /// <param name="rule">The rule that names it.</param>
-    /// <param name="attachments">The rule's, if it is about another network, where nodes have no addresses.</param>
+    /// <param name="attachments">The rule's attachments if it applies to a secondary network, where nodes have no addresses.</param>
     public RuleBlock(IpBlock block, PolicyRule rule, ImmutableArray<string> attachments)
     {
         (_block, _hasNodes) = (block, attachments.IsEmpty);
-        // Else a pod could get round an exception, or a rule that denies. A rule that only allows some addresses need not allow those too.
+        // Otherwise a pod could bypass an exception or a Deny rule. A rule that only allows some addresses need not allow the gateways too.
         _hasGateways = _hasNodes && rule.Direction == PolicyDirection.Egress && (rule.Tier != PolicyTier.NetworkPolicy || !block.Except.IsEmpty);
         Name = _hasGateways ? $"to {block}" : _hasNodes ? $"{block}" : $"{block} on {string.Join(',', attachments)}";
     }
 
     /// <summary>
-    /// Names the set in the journal, also for people: <c>10.0.0.0/8</c>, <c>to 10.0.0.0/8 except 10.1.0.0/16</c>, <c>10.0.0.0/8 on shop/lan</c>.
+    /// The human-readable name of the set in the journal: <c>10.0.0.0/8</c>, <c>to 10.0.0.0/8 except 10.1.0.0/16</c>, <c>10.0.0.0/8 on shop/lan</c>.
     /// </summary>
     public string Name { get; }
 
@@ -63,7 +63,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
                 return false;
             isNamed = true;
         }
-        // An exception may also be for this very address.
+        // An exception may also name this exact address.
         return isNamed ? !_block.Except.Contains(new Cidr(address, address.Width)) : _block.Contains(address);
     }
 }

@@ -5,12 +5,12 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Turns a policy's rules into those that a node applies.</summary>
-/// <remarks>A rule with numbers and names of ports becomes two. A rule that can match nothing becomes none.</remarks>
+/// <remarks>A rule with both numbered and named ports becomes two rules. A rule that can match nothing is omitted.</remarks>
 internal static class RuleCompiler
 {
     /// <param name="network">Null: the default network.</param>
-    /// <param name="attachments">The policy's attachments that lead to the network; empty for the default network.</param>
-    /// <param name="all">All attachments that lead there: whoever is not named by labels may have come by any of them.</param>
+    /// <param name="attachments">The policy's attachments for the network; empty for the default network.</param>
+    /// <param name="all">All attachments for the network: a peer that is not selected by labels may use any of them.</param>
     public static IEnumerable<NodeRule> Compile(
         PolicyDefinition policy, NetworkName? network, ImmutableArray<string> attachments, ImmutableArray<string> all)
     {
@@ -33,7 +33,7 @@ internal static class RuleCompiler
         }
     }
 
-    /// <summary>The pods that have a port of such a name. Nodes have none, and of a block only the pods do.</summary>
+    /// <summary>The pods that have a port with one of these names. Nodes have no named ports, and in an IP block only pods do.</summary>
     private static RulePeers Named(RulePeers? peers, ImmutableArray<PortName> names, ImmutableArray<string> all)
     {
         var everyone = PeerSelector.Pods(PodScope.All).On(all);

@@ -10,7 +10,7 @@ internal sealed class RuleSets
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>>? _equal;
     private ImmutableArray<PeerNode> _nodes = [];
 
-    /// <summary>Those whose members depend on pods and nodes.</summary>
+    /// <summary>The sets whose members depend on pods and nodes.</summary>
     public ImmutableSortedSet<PeerSelector> Followed { get; private set; } = [];
 
     public void Use(NodeRule rule)
@@ -41,7 +41,7 @@ internal sealed class RuleSets
             Followed = Followed.Remove(selector);
     }
 
-    /// <summary>Members of a set that nobody names any more are forgotten.</summary>
+    /// <summary>Members of a set that no rule names any more are ignored.</summary>
     public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
         if (!_sets.TryGetValue(selector.ToString(), out var set) || ReferenceEquals(set.Told, members))
@@ -50,7 +50,7 @@ internal sealed class RuleSets
         Fill(set);
     }
 
-    /// <summary>The cluster's nodes, which some sets have by other addresses than their own.</summary>
+    /// <summary>Sets the cluster's nodes, which some sets contain under addresses other than the nodes' own.</summary>
     public void SetNodes(ImmutableArray<PeerNode> nodes)
     {
         _nodes = nodes;
@@ -60,7 +60,7 @@ internal sealed class RuleSets
 
     public IEnumerable<PeerSelector> Awaited => _sets.Values.Where(set => set is { Members: null, Uses: > 0 }).Select(set => set.Selector!).Order();
 
-    /// <summary>What makes the journal's sets right. Sets whose members nobody has said yet stay as they are.</summary>
+    /// <summary>The changes that bring the journal's sets up to date. Sets whose members have not arrived yet stay as they are.</summary>
     public (ImmutableArray<PeerSetChanged> Changed, ImmutableArray<string> Removed) ChangeFrom(
         ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> journalled)
     {
@@ -105,7 +105,7 @@ internal sealed class RuleSets
         (set.Equal, _equal) = (null, null);
     }
 
-    /// <summary>The same nodes, also by the addresses at which pods reach them beside their own.</summary>
+    /// <summary>The same nodes, plus the additional addresses at which pods reach them.</summary>
     private ImmutableSortedSet<PolicyPeer> WithNodes(ImmutableSortedSet<PolicyPeer> named) => named.Union(
         _nodes.Where(node => node.Addresses.Any(a => named.Contains(PeerAt(a)))).SelectMany(node => node.Identities.Concat(node.Gateways)).Select(PeerAt));
 
@@ -147,7 +147,7 @@ internal sealed class RuleSets
 
         public RuleBlock? Block => block;
 
-        /// <summary>The selector's members as somebody has said them; null: not yet.</summary>
+        /// <summary>The selector's members as received; null if none have arrived yet.</summary>
         public ImmutableSortedSet<PolicyPeer>? Told { get; set; }
 
         /// <summary>Null: not known yet.</summary>

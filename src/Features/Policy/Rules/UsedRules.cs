@@ -2,14 +2,13 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>The rules that judge at least one pod, with their ids.</summary>
+/// <summary>The rules that apply to at least one pod, with their ids.</summary>
 /// <remarks>
-/// A rule has the id that the journal's state has for it, also after a restart and if its content has changed. New ids count up, so that one that was just
-/// removed comes last.
+/// A rule keeps its id from the journal's state, even after a restart or a change of its content. New ids count up, so a recently freed id is reused last.
 /// </remarks>
 internal sealed class UsedRules
 {
-    /// <summary>Behind it ids begin again. Flows keep the highest numbers of 32 bits for themselves.</summary>
+    /// <summary>Ids wrap around after this value. The flows reserve the higher 32-bit numbers.</summary>
     private const uint HighestId = int.MaxValue;
 
     private readonly HashSet<NodeRule> _rules = [];
@@ -39,11 +38,11 @@ internal sealed class UsedRules
         Sets.Release(rule);
     }
 
-    /// <summary>A rule has another content than before.</summary>
+    /// <summary>Signals that a rule's content has changed.</summary>
     public void Changed() => _equal = null;
 
-    /// <summary>Gives each rule its id, and says what makes the journal's rules right.</summary>
-    /// <param name="hasMoved">Whether a rule that had an id has another one.</param>
+    /// <summary>Assigns each rule its id, and returns the changes that bring the journal's rules up to date.</summary>
+    /// <param name="hasMoved">Whether the id of an existing rule has changed.</param>
     public (ImmutableArray<PolicyRule> Changed, ImmutableArray<uint> Removed) ChangeFrom(
         ImmutableSortedDictionary<uint, PolicyRule> journalled, out bool hasMoved)
     {
@@ -72,7 +71,7 @@ internal sealed class UsedRules
         }
         foreach (var rule in added.OrderBy(r => r.Key))
         {
-            // It keeps the id that it got when the journal did not take it.
+            // A rule keeps its assigned id if the journal write failed.
             var isFree = rule.Id != 0 && _byId.GetValueOrDefault(rule.Id) == rule && !journalled.ContainsKey(rule.Id);
             hasMoved |= Number(rule, isFree ? rule.Id : NewId(journalled));
             changed.Add(rule.Journalled = rule.Content with { Id = rule.Id });
@@ -82,7 +81,7 @@ internal sealed class UsedRules
         return ([.. changed.OrderBy(r => r.Id)], [.. removed.Order()]);
     }
 
-    /// <summary>Which of the used rules the journal's state surely has, and its other rules.</summary>
+    /// <summary>The used rules that are known to be in the journal's state, and the state's remaining rules.</summary>
     private (HashSet<NodeRule> Present, Dictionary<RuleKey, PolicyRule> Others) Match(
         ImmutableSortedDictionary<uint, PolicyRule> journalled, List<uint> removed)
     {

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>Follows what is needed to judge connections to Services, as long as a policy of the cluster is about what pods begin.</summary>
-/// <remarks>Also without such a pod on this node, so that the first one finds it known.</remarks>
+/// <summary>Follows the sets needed to evaluate connections to Services, as long as any policy in the cluster applies to egress.</summary>
+/// <remarks>This happens even if no pod on this node is selected, so that the sets are ready for the first one.</remarks>
 internal sealed class UsedServices(RuleSets sets)
 {
     private ImmutableSortedSet<PolicyPeer> _outside = [];

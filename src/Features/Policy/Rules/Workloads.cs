@@ -32,7 +32,7 @@ public static partial class Workloads
         return labels.ContainsKey("controller-revision-hash") && pod.LastIndexOf('-') is > 0 and var dash ? pod[..dash] : pod;
     }
 
-    /// <returns><c>KEY=VALUE,…</c>; null if the pod has no lasting label.</returns>
+    /// <returns><c>KEY=VALUE,…</c>; null if the pod has no stable label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)
     {
         var lasting = labels.Where(label => !IsOfOneRun(label.Key, label.Value)).Select(label => label.Key).ToList();
@@ -40,7 +40,7 @@ public static partial class Workloads
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;
     }
 
-    /// <summary>The labels of a text that <see cref="SelectorOf"/> has written.</summary>
+    /// <summary>Parses the output of <see cref="SelectorOf"/> into labels.</summary>
     public static ImmutableSortedDictionary<string, string> Parse(string? selector) => (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
         .Select(label => label.Split('=', 2)).DistinctBy(pair => pair[0])
             .ToImmutableSortedDictionary(pair => pair[0], pair => pair[^1], StringComparer.Ordinal);

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Tells from a node's state whether an address is a node's or a pod's, and on which node. Immutable.</summary>
+/// <summary>Determines from the node state whether an address belongs to a node or a pod, and on which node. Immutable.</summary>
 public sealed class AddressMap
 {
     private readonly NodeState _state;
@@ -26,13 +26,13 @@ public sealed class AddressMap
         _prefixLengths = [.. _blocks.Keys.Select(key => key.Block.PrefixLength).Distinct().OrderDescending()];
     }
 
-    /// <param name="earlier">Is returned if it still holds.</param>
+    /// <param name="earlier">Returned if it is still valid.</param>
     public static AddressMap Of(NodeState state, AddressMap? earlier) => earlier?._state is { } old
         && ReferenceEquals(old.Tunnels, state.Tunnels) && ReferenceEquals(old.NetworkTunnels, state.NetworkTunnels)
         && ReferenceEquals(old.Networks, state.Networks) && ReferenceEquals(old.Bridge.Configured, state.Bridge.Configured) ? earlier : new AddressMap(state);
 
     /// <param name="network">Null for the default network.</param>
-    /// <returns>A pod has no name here.</returns>
+    /// <returns>The endpoint, without a pod name.</returns>
     public TrafficEnd Find(NetworkName? network, IpAddress address)
     {
         if (network is null && _nodes.TryGetValue(address, out var node))

@@ -5,8 +5,8 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The copy of a packet that a policy has dropped, by its connection's original direction.</summary>
-/// <param name="Vni">Of the network in which it was dropped.</param>
+/// <summary>A copy of a packet that a policy dropped, described in the original direction of its connection.</summary>
+/// <param name="Vni">The VNI of the network in which it was dropped.</param>
 /// <param name="SourcePort">0 for a protocol without ports.</param>
 /// <param name="Frontend">The number of the Service frontend that translated it; 0 if none did.</param>
 /// <param name="Bytes">Without the Ethernet header.</param>
@@ -36,7 +36,7 @@ public readonly record struct DroppedPacket(
 
         UInt128 Value(OxmField field) => packet.Metadata.Find(field)?.Value ?? 0;
 
-        // For ICMP, conntrack has type and code there.
+        // For ICMP, conntrack stores the type and code in the port fields.
         ushort Port(OxmField field) => protocol is PortRange.Tcp or PortRange.Udp or PortRange.Sctp ? (ushort)Value(field) : (ushort)0;
     }
 }

@@ -6,10 +6,10 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>This node's pods by address, including those that were deleted in the last minutes. Lives on the event loop.</summary>
-/// <param name="known">Has the pods' labels; null without Kubernetes.</param>
+/// <param name="known">Provides the pods' labels; null without Kubernetes.</param>
 public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
 {
-    /// <summary>Longer than the last event of a deleted pod's connections takes to be named, also by another node.</summary>
+    /// <summary>Longer than it takes any node to resolve the pod name for the last connection event of a deleted pod.</summary>
     private static readonly TimeSpan s_kept = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan s_refresh = TimeSpan.FromSeconds(1);
@@ -20,13 +20,13 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
     private long _refreshed;
 
-    /// <summary>Call it for each change of the state, so that no short-lived pod is missed.</summary>
+    /// <summary>Call this on every state change, so that no short-lived pod is missed.</summary>
     public void Follow(NodeState state)
     {
         if (ReferenceEquals(state.Ports, _ports))
             return;
         _ports = state.Ports;
-        // Once a second is enough for pods that stay. An ADD must not pay for all pods of the node at each of its events.
+        // Once a second is enough for running pods. An ADD must not scan all pods of the node on each of its events.
         if (_ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshed) >= s_refresh)
             Refresh();
     }
@@ -38,7 +38,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
         return _pods;
     }
 
-    /// <summary>The pods that have some addresses, and then those that had them before, the newest first.</summary>
+    /// <summary>The current owners of the given addresses, followed by the previous owners, newest first.</summary>
     public IEnumerable<PodName> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
         from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].Seen)).Concat(Enumerable.Reverse(_replaced))
         where addresses.Contains(pod.Name.Pod.Address)
@@ -67,7 +67,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
     private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
     {
         var labels = known?.Find(pod.Namespace, pod.Name) is { } note && note.IsFor(pod) ? note.Seen?.Labels : null;
-        // The API may have deleted the pod before its port is gone. It keeps its labels.
+        // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
         if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
         {
             _entries[key] = old with { Seen = _refreshed };

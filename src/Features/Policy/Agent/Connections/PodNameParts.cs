@@ -12,7 +12,7 @@ namespace Fabric.Policy.Agent;
 
 internal static class PodNameParts
 {
-    /// <summary>The names of the pods behind addresses, on this node and on others.</summary>
+    /// <summary>Resolves addresses to pod names, on this node and on others.</summary>
     public static IServiceCollection AddPodNames(this IServiceCollection services) => services
         .AddSingleton(s => new PodDirectory(
             s.GetRequiredService<NodeOptions>().NodeName, s.GetService<KubernetesLink>()?.Pods, s.GetRequiredService<TimeProvider>()))

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary><c>/v1/pod-names</c>, for other agents: the pods that have the addresses in <c>address</c>, or had them in the last minutes.</summary>
-/// <param name="Pods">Of those with the same address, the newest first.</param>
+/// <param name="Pods">Pods with the same address are ordered newest first.</param>
 public sealed record PodNamesAnswer(ImmutableArray<PodName> Pods)
 {
     public const string Path = "/v1/pod-names";
@@ -14,7 +14,7 @@ public sealed record PodNamesAnswer(ImmutableArray<PodName> Pods)
 /// <param name="Network">Null for the default network.</param>
 public sealed record PodName(NetworkName? Network, TrafficEnd Pod)
 {
-    /// <summary>For how long the pod has not had the address; null if it has it. No two clocks need to agree on that.</summary>
+    /// <summary>The time since the pod released the address; null if it still has it. A duration needs no synchronized clocks.</summary>
     public TimeSpan? GoneFor { get; init; }
 }
 

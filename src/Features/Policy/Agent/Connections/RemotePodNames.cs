@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Sends a request to another node's agent, and returns the body of its answer.</summary>
-/// <exception cref="IOException">The agent can't be reached, or refuses.</exception>
+/// <summary>Sends a request to another node's agent, and returns the response body.</summary>
+/// <exception cref="IOException">The agent is unreachable or rejects the request.</exception>
 public delegate Task<byte[]> AskNode(NodeName node, string path, CancellationToken cancellationToken);
 
 /// <summary>The names of other nodes' pods, from their agents. Lives on the event loop.</summary>
@@ -16,16 +16,18 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>An answer is kept so long, and a node that has given none is not asked again meanwhile.</summary>
+    /// <summary>How long a response is cached. A node that failed to respond is not queried again during this time.</summary>
     private static readonly TimeSpan s_kept = TimeSpan.FromSeconds(30);
 
-    /// <summary>How much later than it was made a connection may be seen.</summary>
+    /// <summary>The maximum delay between the start of a connection and its observation.</summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<(NetworkName?, IpAddress), (PodName[]? Pods, DateTimeOffset At)> _known = [];
 
-    /// <summary>Requests the names that are missing or outdated. It waits two seconds at most, and a node that does not answer is no error.</summary>
-    /// <param name="unnamed">Each with the time for which its name is needed. An earlier answer can't tell, because the address may have passed on.</param>
+    /// <summary>Requests the names that are missing or outdated. Waits at most two seconds, and ignores nodes that do not respond.</summary>
+    /// <param name="unnamed">
+    /// Each pod with the time for which its name is needed. An older response is not enough, because the address may have been reassigned.
+    /// </param>
     public async Task FetchAsync(IEnumerable<(NetworkName? Network, TrafficEnd Pod, DateTimeOffset At)> unnamed, CancellationToken cancellationToken)
     {
         if (ask is null)
@@ -38,8 +40,8 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
         await Task.WhenAll(missing.Select(node => FetchAsync(ask, node.Key, [.. node.Distinct().Take(MaxAddresses)], cancellationToken)));
     }
 
-    /// <summary>The pod that had an address during a time.</summary>
-    /// <returns>Null if that is not known, or if the address passed to another pod meanwhile.</returns>
+    /// <summary>The pod that had an address during a time range.</summary>
+    /// <returns>Null if the pod is unknown, or if the address was reassigned during that range.</returns>
     public TrafficEnd? Find(NetworkName? network, IpAddress address, DateTimeOffset first, DateTimeOffset last)
     {
         if (_known.GetValueOrDefault((network, address)) is not { Pods: [var newest, .. var earlier] } known || known.At < last)
@@ -66,7 +68,7 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)
         {
-            // Remembered too, so that a dead node delays only one call.
+            // Failures are cached too, so that a dead node delays only one call.
             answer = null;
         }
         foreach (var key in wanted)

@@ -8,10 +8,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Looks at which ports a pod has servers, when connections of it wait because the connection tracker has lost them.</summary>
+/// <summary>Finds a pod's listening ports when its connections are stalled because conntrack has lost them.</summary>
 /// <remarks>
-/// That is rarely asked, and changes at any time. So it is known only for as long as somebody needs it, and is read again meanwhile. Lives on the event
-/// loop.
+/// The ports are rarely needed and can change at any time, so they are kept only while they are needed, and are rescanned during that time. Lives on the
+/// event loop.
 /// </remarks>
 /// <param name="count">Reads a table's flows with their counters.</param>
 /// <param name="read">As <see cref="Read"/>; called on any thread.</param>
@@ -21,7 +21,7 @@ public sealed class ListeningPortScanner(
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
-    /// <summary>After Open vSwitch was away, when connections are most likely to wait.</summary>
+    /// <summary>The scan interval after an Open vSwitch outage, when connections are most likely to be stalled.</summary>
     private static readonly TimeSpan LookSoon = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan SoonFor = TimeSpan.FromSeconds(10);
@@ -31,7 +31,7 @@ public sealed class ListeningPortScanner(
     private readonly PolicyFlowSource _policies = plan.Sources.OfType<PolicyFlowSource>().Single();
     private readonly Dictionary<AttachmentId, long> _askedAt = [];
 
-    /// <summary>What the flows of pods that are not looked into had dropped at the last look.</summary>
+    /// <summary>The drop counters at the last poll, for the flows of pods that are not being scanned.</summary>
     private Dictionary<FlowKey, ulong> _dropped = [];
 
     private long? _backAt;
@@ -70,7 +70,7 @@ public sealed class ListeningPortScanner(
             }
             catch (SwitchException)
             {
-                // Without Open vSwitch nothing waits.
+                // No connection waits for a scan while Open vSwitch is down.
                 return;
             }
         }
@@ -86,7 +86,7 @@ public sealed class ListeningPortScanner(
         reconciler.Wake();
     }
 
-    /// <summary>Looks into a pod. Whose namespace this process can't enter has servers that nobody knows.</summary>
+    /// <summary>Reads a pod's listening ports. They are unknown if this process can't enter the pod's network namespace.</summary>
     public static PodServers Read(SandboxRef sandbox)
     {
         try

@@ -8,30 +8,28 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// The flows for packets in the middle of a TCP connection that the tracker does not know: it was emptied, or restarted with ovs-vswitchd. Such a packet
-/// begins the connection anew. If the server's did, it would count as the client, for whom other rules hold.
+/// The flows for mid-stream packets of a TCP connection that conntrack does not know, because it was flushed or restarted with ovs-vswitchd. Such a packet
+/// recreates the conntrack entry. If the server sent it, the server would count as the client, and different rules would apply.
 /// </summary>
-/// <remarks>
-/// A packet does not say whose it is, and a server may have any port. But a client never has a port at which a program waits for connections.
-/// </remarks>
+/// <remarks>A packet does not show which side sent it, and a server may use any port. But a client never uses a listening port.</remarks>
 internal static class MidStreamFlows
 {
-    /// <summary>Leads these packets here, while policies select any pod.</summary>
+    /// <summary>Sends these packets to the mid-stream table while policies select any pod.</summary>
     internal static IEnumerable<PolicyPart> OfAll() => new[] { false, true }.Select(v6 => new PolicyPart(PolicyOwner.Node,
         Key(PipelineTable.ConntrackState, FlowPriority.ConntrackState.MidStream,
             Family(v6).NwProto(PortRange.Tcp).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn)),
         0, [Goto(PipelineTable.MidStream)]));
 
-    /// <summary>The flows of an address of a pod.</summary>
+    /// <summary>The flows for one pod address.</summary>
     /// <param name="judged">The directions in which policies may drop a connection of the pod.</param>
-    /// <param name="zone">That of the pod's network, in which nobody else has the address.</param>
-    /// <param name="servers">Null: not known yet, so what comes waits.</param>
+    /// <param name="zone">The conntrack zone of the pod's network, in which the address is unique.</param>
+    /// <param name="servers">Null if not known yet, which stalls the pod's mid-stream packets.</param>
     internal static IEnumerable<PolicyPart> OfPod(IReadOnlyCollection<PolicyDirection> judged, ushort zone, IpAddress address, PodServers? servers)
     {
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         var any = Match.Any.Reg(RegisterLayout.Zone, zone);
         var (from, to) = (any.From(address).NwProto(PortRange.Tcp), any.To(address).NwProto(PortRange.Tcp));
-        // Who may connect to the pod counts for nothing if the pod's own packets can begin the connection.
+        // Ingress rules would be bypassed if the pod's own packets could recreate the connection.
         if (judged.Contains(PolicyDirection.Ingress))
         {
             foreach (var match in servers switch
@@ -51,14 +49,14 @@ internal static class MidStreamFlows
         PolicyPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
     }
 
-    // Without a look at the pod: ports from here on are mostly those of clients.
+    // The fallback if the pod can't be scanned: ports from this number up are mostly client ports.
     private const ushort FirstClient = 0x8000;
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);
 }
 
-/// <summary>What is known of a pod's TCP servers.</summary>
-/// <param name="Ports">Those at which programs wait for connections; null: nobody can look into the pod.</param>
+/// <summary>The known TCP servers of a pod.</summary>
+/// <param name="Ports">The listening ports; null if the pod can't be scanned.</param>
 public sealed record PodServers(ImmutableSortedSet<ushort>? Ports)
 {
     public bool Equals(PodServers? other) =>

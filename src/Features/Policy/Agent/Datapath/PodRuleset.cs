@@ -4,10 +4,11 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>What policies mean for one interface of a pod, as nft text for the pod's own namespace: pure and deterministic.</summary>
+/// <summary>Renders the policies for one pod interface as an nftables ruleset for the pod's network namespace. Pure and deterministic.</summary>
 /// <remarks>
-/// For interfaces on bridges whose flows are not Fabric's. As in the flows, each packet is judged by how its connection began, the replies too, so a change
-/// ends exactly the connections that it forbids (docs/decisions/0017). The text replaces the whole table in one transaction.
+/// Used for interfaces on bridges whose flows Fabric does not manage. As in the flows, every packet, including replies, is evaluated by the original
+/// direction of its connection, so a change ends exactly the connections that it forbids (docs/decisions/0017). The ruleset replaces the whole table in one
+/// transaction.
 /// </remarks>
 public static class PodRuleset
 {
@@ -15,10 +16,10 @@ public static class PodRuleset
 
     private static readonly (bool IsV6, string Word, char Suffix)[] Families = [(false, "ip", '4'), (true, "ip6", '6')];
 
-    /// <param name="policies">Null: no policy selects the pod there.</param>
+    /// <param name="policies">Null if no policy selects the pod on this interface.</param>
     public static string Render(InterfaceName device, PodPolicies? policies, PolicyState state)
     {
-        // An interface's name may hold what a table's may not, and two names may not become one.
+        // An interface name may contain characters that a table name may not, and two interfaces must not map to the same table.
         var table = $"fabric-{Convert.ToHexStringLower(Encoding.UTF8.GetBytes(device.Value))}";
         // "table" before "delete": deleting a table that does not exist would fail the whole transaction.
         var text = new StringBuilder($"table inet {table}\ndelete table inet {table}\n");
@@ -46,7 +47,7 @@ public static class PodRuleset
             text.Append(isIsolated || policies.IsClosed ? "        drop\n    }\n" : "        accept\n    }\n");
         }
 
-        // The pod needs neighbour discovery and errors about its own connections whatever the policies say.
+        // The pod needs neighbour discovery and ICMP errors for its own connections regardless of policies.
         void WriteHook(string hook, string way, string begun, string answered) => text.Append(CultureInfo.InvariantCulture, $"""
                 chain {hook} {Open}
                     type filter hook {hook} priority filter; policy accept;
@@ -69,14 +70,14 @@ public static class PodRuleset
             ? [.. sets.SelectMany(set => State.Sets.GetValueOrDefault(set, [])).Distinct().Order()]
             : null;
 
-        /// <summary>The other sides whose ports the rule itself says. Others have a port each.</summary>
+        /// <summary>Writes the sets of peers that use the rule's own ports. The other peers each have their own port.</summary>
         public void WriteSets(StringBuilder text)
         {
             foreach (var (isV6, word, suffix) in Families)
             {
                 if (Blocks(isV6) is not { Count: > 0 } blocks)
                     continue;
-                // auto-merge: one block may lie in another.
+                // auto-merge: one CIDR may contain another.
                 text.Append(CultureInfo.InvariantCulture, $"""
                         set rule{Rule.Id}v{suffix} {Open}
                             typeof {word} daddr

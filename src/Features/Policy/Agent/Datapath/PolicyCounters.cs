@@ -4,10 +4,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The flows of policies whose counters tell something: those that decide for a rule, and those that drop what no rule allows.</summary>
+/// <summary>The policy flows with meaningful counters: those that apply a rule's verdict, and those that drop traffic that no rule allows.</summary>
 /// <remarks>
-/// A rule with conditions beside its pods has one flow that decides. One that holds for all packets of its pods has a flow for each of their addresses. Of
-/// several rules that allow the same packet, the one counts it that <see cref="PolicyEvaluator"/> names.
+/// A rule that restricts peers or ports has one verdict flow. A rule that matches all packets of its pods has a flow for each pod address. If several rules
+/// allow the same packet, it is counted for the rule that <see cref="PolicyEvaluator"/> reports.
 /// </remarks>
 public sealed class PolicyCounters
 {
@@ -36,7 +36,7 @@ public sealed class PolicyCounters
     public static PolicyCounters Of(NodeState state) => new(state);
 
     /// <summary>The tables that have such flows.</summary>
-    /// <param name="onlyDrops">Only the tables in which policies drop packets. They are small, unless a rule of a ClusterNetworkPolicy denies.</param>
+    /// <param name="onlyDrops">Only the tables in which policies drop packets. They are small, unless a ClusterNetworkPolicy has a Deny rule.</param>
     public IEnumerable<byte> Tables(bool onlyDrops) =>
         _pods.Keys.Concat(_rules.Where(r => !onlyDrops || _denying.Contains(r.Value)).Select(r => r.Key)).Select(f => f.Table).Distinct().Order();
 

@@ -8,7 +8,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The flows of network policies, and the meter for copies of the packets that they drop.</summary>
-/// <param name="copies">Without meters in the datapath, the agent gets none.</param>
+/// <param name="copies">Ignored if the datapath has no meters: the agent then gets no copies.</param>
 public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalSource
 {
     private PolicyPlan? _plan;
@@ -16,10 +16,10 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     public static CauseRule Causes { get; } =
         new(PoliciesChanged.StreamKind, [PolicyOwner.Kind], (e, after) => e is PoliciesChanged c ? OwnersOf(c, after) : []);
 
-    /// <summary>The pods whose listening ports are known. A connection of another pod that conntrack has lost waits.</summary>
+    /// <summary>The pods whose listening ports are known. For any other pod, a connection that conntrack has lost is stalled.</summary>
     public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;
 
-    /// <summary>The flows that drop what waits for <see cref="Servers"/>, each with the pod's attachment.</summary>
+    /// <summary>The flows that drop packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters) =>
@@ -63,7 +63,7 @@ public enum DropCopies
 {
     None,
 
-    /// <summary>Those of the pods and rules that ask for a log.</summary>
+    /// <summary>Packets dropped for pods and rules that have logging enabled.</summary>
     Logged,
 
     /// <summary>For flow records.</summary>

@@ -7,27 +7,27 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// The flows of policies, as parts: a flow is made of the parts of all rules that need the same match. Each function gives equal parts for equal
-/// input, so that what has changed can be taken out again.
+/// Builds policy flows as parts: a flow consists of the parts of all rules that need the same match. Each function returns equal parts for equal input, so
+/// that outdated parts can be removed again.
 /// </summary>
 /// <remarks>
-/// A node judges egress for connections that its own pods begin, and ingress for those to its own pods. docs/ovs-pipeline.md shows the flows.
+/// A node evaluates egress rules for connections from its own pods, and ingress rules for connections to them. docs/ovs-pipeline.md shows the flows.
 /// </remarks>
 internal static class PolicyFlows
 {
-    // No rule ever gets so high a number.
+    // Rule ids never get this high.
     private const uint ClosedToNode = uint.MaxValue;
     private const uint IsolatedToNode = uint.MaxValue - 1;
     private const uint FirstServiceRuling = 1u << 31;
 
     /// <summary>
-    /// Each round searches a table once more, and Open vSwitch does so at most 64 times for a packet. Whatever would come later is in the last round too.
+    /// Each round is another table lookup, and Open vSwitch allows at most 64 resubmits for a packet. All later rounds are merged into the last one.
     /// </summary>
     internal const int LastRound = 24;
 
     private static readonly ActionList Copy = [new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0)];
 
-    /// <summary>The rule's own flow for those who meet its conditions, and its ports.</summary>
+    /// <summary>The rule's verdict flow for packets that meet its conditions, and the clauses for its ports.</summary>
     internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePosition place)
     {
         if (place.Clauses == 1)
@@ -40,7 +40,7 @@ internal static class PolicyFlows
         }
     }
 
-    /// <summary>The rounds of a table: a packet for which a round has no rule is searched for in the next one.</summary>
+    /// <summary>The rounds of a table: a packet that matches no rule in one round is looked up again in the next.</summary>
     /// <param name="last">The number of the last round.</param>
     internal static IEnumerable<PolicyPart> OfRounds(PolicyDirection direction, int last)
     {
@@ -50,7 +50,7 @@ internal static class PolicyFlows
             [FlowAction.Load(round, (uint)number + 1), FlowAction.Resubmit((byte)table)]));
     }
 
-    /// <summary>The round of a NetworkPolicy's rule with conditions.</summary>
+    /// <summary>The round clause of a NetworkPolicy rule that has conditions.</summary>
     internal static PolicyPart OfRound(PolicyRule rule, RulePosition place, int round) => Clause(
         PolicyOwner.Rounds, rule, place, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), place.Clauses);
 
@@ -62,7 +62,7 @@ internal static class PolicyFlows
         PolicyMatches.Peer(rule.Direction, peer.Block).ToPorts(peer.Port).Select(match => Clause(PolicyOwner.Of(peer.Block), rule, place, match, 2));
 
     /// <summary>An address of a pod that policies select.</summary>
-    /// <param name="placeOf">The pod's rules that the node knows.</param>
+    /// <param name="placeOf">Looks up a rule of the pod; null if the node does not know it.</param>
     internal static IEnumerable<PolicyPart> OfPod(
         PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> placeOf)
     {
@@ -92,14 +92,14 @@ internal static class PolicyFlows
             yield return ToNode(owner, from, isClosed: false, clause: 1);
     }
 
-    /// <summary>The directions in which policies may drop a connection of a pod: those that no rule allows, or one denies.</summary>
+    /// <summary>The directions in which policies may drop a pod's connections, because the pod is isolated or a rule denies them.</summary>
     internal static PolicyDirection[] JudgedFor(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.IsClosed ? [] :
     [
         .. new[] { (PolicyDirection.Ingress, pod.IsIngressIsolated), (PolicyDirection.Egress, pod.IsEgressIsolated) }
             .Where(d => d.Item2 || pod.Rules.Any(r => ruleOf(r.Rule) is { Action: PolicyAction.Deny } rule && rule.Direction == d.Item1)).Select(d => d.Item1),
     ];
 
-    /// <summary>The flows that drop what no rule decides for an address of a pod, because the pod is isolated or closed.</summary>
+    /// <summary>The flows that drop a pod address's packets that no rule decides, because the pod is isolated or closed.</summary>
     internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> Undecided(PodPolicies pod, Vni network, IpAddress address)
     {
         var (tier, priority) = pod.IsClosed
@@ -113,7 +113,7 @@ internal static class PolicyFlows
             (direction, Key(RulePosition.TableOf(direction, tier), priority, PolicyMatches.Subject(direction, network, address)));
     }
 
-    /// <summary>What holds for all pods of the default network while policies select any: the node reaches them.</summary>
+    /// <summary>The flows that let the node reach all pods of the default network, installed while policies select any pod.</summary>
     internal static IEnumerable<PolicyPart> OfNode(BridgeEvent.BridgeConfigured bridge)
     {
         foreach (var block in bridge.PodCidrs)
@@ -123,12 +123,12 @@ internal static class PolicyFlows
         }
     }
 
-    /// <summary>Services at these addresses are judged by the endpoint that the host chooses, when the packet comes back from there.</summary>
+    /// <summary>Traffic to Services in this range is evaluated against the endpoint that the host chooses, when the packet returns from the host.</summary>
     internal static PolicyPart OfServices(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, FlowPriority.Policy.Service,
         PolicyMatches.Peer(PolicyDirection.Egress, addresses).Reg(RegisterLayout.Network, network.Value)), 0, [Goto(PipelineTable.Forward)]);
 
-    /// <summary>What policies say of some pods' connections to some Services whose endpoints' packets do not come back.</summary>
-    /// <param name="addresses">Those of the pods.</param>
+    /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>
+    /// <param name="addresses">The pods' addresses.</param>
     internal static IEnumerable<PolicyPart> OfRuling(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
     {
         var id = FirstServiceRuling + (uint)verdict.Number;
@@ -137,7 +137,7 @@ internal static class PolicyFlows
         yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
         {
             PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
-            // The pod's own flow there drops it, and counts it.
+            // The pod's own flow in that table drops and counts the packet.
             PolicyOutcome.NoRule => [Goto(PipelineTable.EgressDefault)],
             _ => DropAnd(verdict.LogsDrops),
         });
@@ -153,7 +153,7 @@ internal static class PolicyFlows
             new(owner, Key(PipelineTable.EgressAdmin, priority, match), id, [FlowAction.Conjunction(id, clause, 2)]);
     }
 
-    /// <summary>This node's addresses, which its pods reach although they are isolated, or closed.</summary>
+    /// <summary>This node's addresses, which its pods can reach even when they are isolated or closed.</summary>
     internal static IEnumerable<PolicyPart> OfNodeAddresses(BridgeEvent.BridgeConfigured bridge, bool isClosed)
     {
         var (table, id) = NodeConjunction(isClosed);
@@ -162,16 +162,16 @@ internal static class PolicyFlows
             yield return ToNode(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
     }
 
-    /// <summary>Whether a part that belongs to no rule is an exception from the rules, or leads to further allow rules.</summary>
+    /// <summary>Whether a part that belongs to no rule is an exemption from the rules, or continues to further allow rules.</summary>
     internal static bool OnlyAllows(PolicyPart part) =>
         part.Owner == PolicyOwner.Rounds || part.Key.Priority is FlowPriority.Policy.OwnNode or FlowPriority.Policy.Service;
 
-    /// <summary>Drops a packet. To have that logged, the agent gets a copy; <see cref="DropMeter"/> says how many.</summary>
+    /// <summary>Drops a packet. For logging, the agent gets a copy, rate-limited by <see cref="DropMeter"/>.</summary>
     internal static ActionList DropAnd(bool logs) => logs ? Copy : ActionList.Drop;
 
     /// <summary>
-    /// Limits the copies of dropped packets on the whole node to some fifty a second, in the datapath: what exceeds it costs neither ovs-vswitchd nor the
-    /// agent anything. No flow refers to this meter, so whoever deletes it opens no pod.
+    /// Limits the copies of dropped packets to about 50 a second for the whole node. The datapath enforces the limit, so excess packets cost neither
+    /// ovs-vswitchd nor the agent anything. No flow refers to this meter, so deleting it leaves no pod unprotected.
     /// </summary>
     internal static Meter DropMeter { get; } = new(Meter.Controller, RateKilobits: 32, BurstKilobits: 64);
 
@@ -196,27 +196,27 @@ internal static class PolicyFlows
 /// <summary>A rule's part in a flow.</summary>
 /// <param name="Owner">The flow's owner in the plan, the same for all parts of a flow.</param>
 /// <param name="Rule">0: none.</param>
-/// <param name="Actions">A conjunction, or what becomes of the packet.</param>
+/// <param name="Actions">A conjunction, or the actions for the packet.</param>
 internal readonly record struct PolicyPart(PersistenceId Owner, FlowKey Key, uint Rule, ActionList Actions)
 {
-    /// <summary>Of several rules for the same packets, the one with the lowest number decides: first those that drop.</summary>
+    /// <summary>If several rules match the same packets, the lowest value wins. Rules that drop come first.</summary>
     public int Precedence => IsDrop ? 0 : Actions.Count;
 
     public bool IsDrop => Actions is [] or [OutputAction];
 }
 
 /// <summary>
-/// The owners of policies' flows in the plan. A plan is compared owner by owner, so there must be few of them, and a change must touch few flows.
+/// The owners of policy flows in the plan. Plans are compared owner by owner, so there must be few owners, and a change must touch few flows.
 /// </summary>
-/// <remarks>The kind sorts behind that of ports: of a change with a new pod, the pod is named first.</remarks>
+/// <remarks>This kind sorts after the kind of ports, so a change that adds a pod names the pod first.</remarks>
 public static class PolicyOwner
 {
     public const string Kind = "rule";
 
-    /// <summary>The owner of what holds for all pods.</summary>
+    /// <summary>The owner of the flows that apply to all pods.</summary>
     public static PersistenceId Node { get; } = new(Kind, "node");
 
-    /// <summary>The owner of the order in which rules are asked.</summary>
+    /// <summary>The owner of the flows that set the evaluation order of rules.</summary>
     public static PersistenceId Rounds { get; } = new(Kind, "rounds");
 
     public static PersistenceId Of(PolicyRule rule) => new(Kind, rule.Id.ToString(System.Globalization.CultureInfo.InvariantCulture));

@@ -4,10 +4,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Matches on how a packet's connection began. Replies and ICMP errors match them like the connection's first packet.</summary>
+/// <summary>Matches on the original direction of a packet's connection. Replies and ICMP errors match like the connection's first packet.</summary>
 internal static class PolicyMatches
 {
-    // The fields of the first packet exist only for a packet that belongs to a connection.
+    // The original-direction fields exist only for a packet that belongs to a tracked connection.
     private static readonly Match Tracked = Match.Any.CtState(CtStates.Trk, CtStates.Inv);
 
     /// <summary>The pod that a rule selects.</summary>
@@ -17,10 +17,10 @@ internal static class PolicyMatches
         return (direction == PolicyDirection.Egress ? Began(whole) : Reached(whole)).Reg(RegisterLayout.Network, network.Value);
     }
 
-    /// <summary>The other side. Its network is that of the selected pod.</summary>
+    /// <summary>The peer, which is in the same network as the selected pod.</summary>
     internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? Reached(block) : Began(block);
 
-    /// <summary>Destination ports alone, of both families.</summary>
+    /// <summary>Matches only on destination ports, in both address families.</summary>
     internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
 
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
@@ -40,7 +40,7 @@ internal static class PolicyMatches
         ? Tracked.Ipv6().CtIpv6Dst(block.Network.ToNet(), block.PrefixLength)
         : Tracked.Ip().CtNwDst(block.Network.ToNet(), block.PrefixLength);
 
-    /// <summary>The fewest runs of ports that a mask can express.</summary>
+    /// <summary>Splits a port range into the fewest value/mask pairs.</summary>
     private static IEnumerable<(ushort Value, ushort Mask)> Aligned(int first, int last)
     {
         while (first <= last)

@@ -5,7 +5,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The flows of policies for a node's state. A change costs as much as the rules, pods and addresses that it touches.</summary>
+/// <summary>The policy flows for a node state. The cost of a change is proportional to the rules, pods and addresses that it touches.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies copies)
 {
@@ -26,7 +26,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private (bool Any, bool Isolated, bool Closed) _planned;
     private ulong? _cookie;
 
-    /// <summary>Brings the policies' flows in a plan to a state.</summary>
+    /// <summary>Updates the policy flows in a plan to match a state.</summary>
     /// <param name="servers">See <see cref="PolicyFlowSource.Servers"/>.</param>
     public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodServers> servers)
     {
@@ -71,11 +71,11 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             : _pods.Where(pod => !_rules.ContainsKey(part.Rule) || pod.Value.Policies.Rules.Any(applied => applied.Rule == part.Rule)))
         .Select(pod => pod.Key);
 
-    /// <summary>A rule that passes restricts too: it keeps later allow rules of its tier from applying.</summary>
+    /// <summary>A Pass rule also restricts traffic: it skips the later allow rules of its tier.</summary>
     private bool MayRestrict(PolicyPart part) => _rules.TryGetValue(part.Rule, out var known)
         ? known.Rule.Action != PolicyAction.Accept : !PolicyFlows.OnlyAllows(part);
 
-    /// <summary>All policies' flows follow from one stream, of which the node's journal has copies.</summary>
+    /// <summary>All policy flows derive from one stream, which is copied into the node's journal.</summary>
     private static ulong? CookieOf(NodeState state)
     {
         foreach (var stream in state.Observed.Keys)
@@ -86,7 +86,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         return null;
     }
 
-    /// <returns>The rules that are new, gone or different.</returns>
+    /// <returns>The rules that were added, removed or changed.</returns>
     private HashSet<uint> PlanRules(PolicyState now)
     {
         var before = _inRound;
@@ -120,7 +120,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             .. asked.GroupBy(r => r.Rule.Direction)
                 .SelectMany(rules => PolicyFlows.OfRounds(rules.Key, Math.Min(rules.Max(r => r.Round), PolicyFlows.LastRound))),
         ];
-        // First what comes, so that a flow that stays is not made anew.
+        // Add before removing, so that an unchanged flow is not recreated.
         _flows.Add(parts);
         _flows.Remove(_ofRounds);
         _ofRounds = parts;
@@ -141,7 +141,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         return changed;
     }
 
-    /// <summary>Follows the members of sets for the rules that have not changed themselves.</summary>
+    /// <summary>Applies changes of set membership to the rules that are otherwise unchanged.</summary>
     private void PlanSets(PolicyState now)
     {
         var changes = new Dictionary<string, (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed)>(StringComparer.Ordinal);
@@ -202,7 +202,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         ? state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, port.Request.Virtual?.Network))
         : null;
 
-    /// <summary>Plans the node's own part only while a pod needs it: without it, packets need fewer entries in the datapath's cache.</summary>
+    /// <summary>Plans the node's own flows only while a pod needs them: without them, packets need fewer entries in the datapath cache.</summary>
     private void PlanNode(PolicyState policies)
     {
         var needed = (Any: !policies.Pods.IsEmpty,
@@ -227,7 +227,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         var parts = state.Policies.Pods.IsEmpty ? [] : _services.PartsFor(state);
         if (parts.SequenceEqual(_ofServices))
             return;
-        // First what comes, so that a flow that stays is not made anew.
+        // Add before removing, so that an unchanged flow is not recreated.
         _flows.Add(parts);
         _flows.Remove(_ofServices);
         _ofServices = parts;

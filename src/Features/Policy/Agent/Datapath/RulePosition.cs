@@ -5,18 +5,18 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Where the flows of a policy's rule stand, and what becomes of a packet that the rule decides.</summary>
-/// <param name="Priority">That of the flows for the rule's conditions.</param>
+/// <summary>The table and priorities of a policy rule's flows, and the actions for a packet that matches the rule.</summary>
+/// <param name="Priority">The priority of the flows for the rule's conditions.</param>
 /// <param name="Decision">The priority of the flow for packets that meet all of them.</param>
 /// <param name="Clauses">
-/// How many conditions a packet must meet: the selected pod, the other side and the port if the rule names any, and a NetworkPolicy's rule's round. A rule
-/// for everybody has one, and the flow for that decides.
+/// The number of conditions that a packet must meet: the selected pod, the peer and the port if the rule names them, and the round for a NetworkPolicy
+/// rule. A rule for all traffic has one condition, whose flow applies the verdict.
 /// </param>
 public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort Decision, int Clauses, ActionList Verdict)
 {
     /// <summary>
-    /// So many NetworkPolicies' rules share a priority, and at most so many conjunctions a flow. Open vSwitch takes 4,000; but whenever one is added,
-    /// the journal gets the flow's whole text.
+    /// The number of NetworkPolicy rules that share a priority, and so the maximum number of conjunctions in a flow. Open vSwitch accepts 4,000, but each
+    /// added conjunction writes the flow's whole text to the journal.
     /// </summary>
     public const int RulesOfOnePriority = 256;
 
@@ -32,7 +32,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
                 : new RulePosition(table, (ushort)(FlowPriority.Policy.FirstRule + rule.Id / RulesOfOnePriority % Priorities), FlowPriority.Policy.Decision,
                     clauses + 1, VerdictOf(rule));
         }
-        // One rule of a ClusterNetworkPolicy becomes two if it has numbers and names of ports. They may allow the same packet.
+        // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.
         var priority = (ushort)(FlowPriority.Policy.FirstOrder - 2 * orders.RankOf(rule.Order) - (rule.IsForAll || rule.HasPortsOfPods ? 1 : 0));
         return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
     }
@@ -48,7 +48,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
         _ => PipelineTable.IngressDefault,
     };
 
-    /// <summary>The table behind a direction's three.</summary>
+    /// <summary>The table that follows the three policy tables of a direction.</summary>
     internal static PipelineTable After(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? PipelineTable.Forward : PipelineTable.Commit;
 
@@ -69,7 +69,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     };
 }
 
-/// <summary>Ranks the orders of ClusterNetworkPolicies' rules, so that each gets OpenFlow priorities of its own.</summary>
+/// <summary>Ranks the orders of ClusterNetworkPolicy rules, so that each gets its own OpenFlow priorities.</summary>
 internal sealed class RuleOrders
 {
     private const int Most = 29_900;
@@ -80,8 +80,8 @@ internal sealed class RuleOrders
     private RuleOrders(int[]? orders) => _orders = orders;
 
     /// <summary>
-    /// Small orders are ranks already, so a new one moves no other rule. Larger ones are counted; then the last priorities may be shared, if there are
-    /// more than 29,900 of them.
+    /// Small orders are used directly as ranks, so a new one moves no other rule. Larger ones are numbered consecutively. With more than 29,900 of them,
+    /// the remaining rules share the last priorities.
     /// </summary>
     internal static RuleOrders Of(IEnumerable<PolicyRule> rules)
     {

@@ -1,13 +1,13 @@
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// Puts NetworkPolicies' rules that may allow the same packet into different rounds, in the order of their numbers: Open vSwitch leaves it open which one
-/// of two overlapping conjunctions it finds.
+/// Puts NetworkPolicy rules that may allow the same packet into different rounds, ordered by rule id, because Open vSwitch does not define which of two
+/// overlapping conjunctions matches.
 /// </summary>
-/// <remarks>The result follows from the state alone. Not thread-safe.</remarks>
+/// <remarks>The result depends only on the state. Not thread-safe.</remarks>
 internal sealed class RuleRounds
 {
-    /// <summary>In place of a round: an earlier rule allows all that this one does.</summary>
+    /// <summary>Marks a rule that needs no round, because an earlier rule allows everything that it allows.</summary>
     public const int None = -1;
 
     private readonly SetOverlaps _sets = new();
@@ -15,10 +15,10 @@ internal sealed class RuleRounds
     private Dictionary<uint, int> _rounds = [];
     private HashSet<uint> _covered = [];
 
-    /// <summary>Rules that judge the same pod in the same direction and on the same port, by the second one's number, then the first one's.</summary>
+    /// <summary>Pairs of rules that apply to the same pod, direction and port, sorted by the second rule's id and then the first rule's.</summary>
     private (PolicyRule First, PolicyRule Second)[] _pairs = [];
 
-    /// <returns>The rounds of the rules that are not in the first one (0); the same object as long as they stay.</returns>
+    /// <returns>The rounds of the rules that are not in the first round (0). The same instance is returned while they are unchanged.</returns>
     public IReadOnlyDictionary<uint, int> For(PolicyState state)
     {
         var isSameRules = ReferenceEquals(state.Rules, _state.Rules) && ReferenceEquals(state.Pods, _state.Pods);

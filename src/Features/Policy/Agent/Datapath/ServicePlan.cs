@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>What policies' flows say of Services. It judges anew only when something has changed that counts for their endpoints.</summary>
+/// <summary>The policy flows for Services. Verdicts are re-evaluated only after a change that affects the Services' endpoints.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
 {
@@ -14,7 +14,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     private PolicyState _judged = PolicyState.Empty;
     private ImmutableArray<ServiceVerdict> _rulings = [];
 
-    /// <summary>What policies say of connections to Services with endpoints outside of the pods' addresses.</summary>
+    /// <summary>The verdicts on connections to Services with endpoints outside the pod network.</summary>
     public ImmutableArray<ServiceVerdict> RulingsFor(PolicyState policies)
     {
         var near = Near(policies);
@@ -39,7 +39,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         ];
     }
 
-    /// <summary>The sets without the many members that have none of the endpoints; the same object as long as that is the same.</summary>
+    /// <summary>The sets without the many members that contain none of the endpoints. Returns the same instance while the result is unchanged.</summary>
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Near(PolicyState policies)
     {
         var services = policies.Sets.GetValueOrDefault(ServiceSets.Outside, []);
@@ -70,7 +70,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         return known.Near;
     }
 
-    /// <summary>The members with an address, each found by its block, because there may be thousands of pods.</summary>
+    /// <summary>The members that contain an address. They are looked up by CIDR, because a set may have thousands of pods.</summary>
     private static IEnumerable<PolicyPeer> Having(IpAddress address, ImmutableSortedSet<PolicyPeer> all)
     {
         for (var length = 0; length <= address.Width; length++)

@@ -3,20 +3,20 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>What policies say of some pods' connections to some Services with endpoints outside of the pods' addresses.</summary>
-/// <param name="Number">From 0, within a state.</param>
+/// <summary>The verdict on connections from a group of pods to a group of Services with endpoints outside the pod network.</summary>
+/// <param name="Number">The zero-based index within a state.</param>
 /// <param name="Outcome">Anything but <see cref="PolicyOutcome.NotSelected"/>, which needs no flow.</param>
 /// <param name="Rule">The rule that decides; 0: none.</param>
 /// <param name="Pods">By <see cref="PodPolicies.Key"/>.</param>
 internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Rule, ImmutableArray<PolicyPeer> Services, ImmutableArray<string> Pods)
 {
-    /// <summary>Whether to log what the rule denies.</summary>
+    /// <summary>Whether to log the packets that the rule denies.</summary>
     public bool LogsDrops { get; init; }
 
-    /// <summary>Everything that policies say of such Services.</summary>
+    /// <summary>All verdicts for such Services.</summary>
     /// <remarks>
-    /// Pods with the same rules are judged once. Services of which the same is said to all pods stand together, so that there are few rulings as a rule: with
-    /// one for each pair, flows would grow with the product.
+    /// Pods with the same rules are evaluated once. Services with the same verdict for every pod are grouped, so there are usually few verdicts. With one
+    /// verdict for each pair, the number of flows would grow with pods times Services.
     /// </remarks>
     /// <param name="node">The node's own addresses.</param>
     internal static ImmutableArray<ServiceVerdict> Of(PolicyState state, ImmutableArray<IpAddress> node)

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Who came into a set that rules name, and who went.</summary>
+/// <summary>Computes the members that were added to and removed from a peer set.</summary>
 internal static class SetDifference
 {
     public static (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) Between(PolicyState before, PolicyState after, string set)

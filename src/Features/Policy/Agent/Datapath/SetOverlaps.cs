@@ -3,15 +3,15 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Says which sets of addresses have one in common. A changed set costs as much as its new members.</summary>
-/// <remarks>Ports of members do not count, so two sets may be said to meet that do not.</remarks>
+/// <summary>Determines which address sets overlap. The cost of a changed set is proportional to its new members.</summary>
+/// <remarks>The members' ports are ignored, so two disjoint sets may be reported as overlapping.</remarks>
 internal sealed class SetOverlaps
 {
     private readonly Dictionary<(string, string), Meeting> _known = [];
     private PolicyState _now = PolicyState.Empty;
     private PolicyState _before = PolicyState.Empty;
 
-    /// <summary>Asks about this state from now on.</summary>
+    /// <summary>Uses this state for subsequent queries.</summary>
     public void Follow(PolicyState state)
     {
         (_before, _now) = (_now, state);
@@ -51,7 +51,7 @@ internal sealed class SetOverlaps
         return null;
     }
 
-    /// <summary>Goes through both sets together, which are in the order of their blocks' first addresses.</summary>
+    /// <summary>Walks both sets in parallel. They are sorted by the first address of each CIDR.</summary>
     private static (PolicyPeer, PolicyPeer)? Find(ImmutableSortedSet<PolicyPeer> a, ImmutableSortedSet<PolicyPeer> b)
     {
         using var one = a.GetEnumerator();
@@ -66,20 +66,20 @@ internal sealed class SetOverlaps
         return null;
     }
 
-    /// <summary>A member that shares addresses with a block; null: there is none.</summary>
+    /// <summary>A member that overlaps a CIDR; null if there is none.</summary>
     private static PolicyPeer? Find(Cidr block, ImmutableSortedSet<PolicyPeer> set)
     {
         for (var length = 0; length <= block.PrefixLength; length++)
         {
             var at = set.IndexOf(new PolicyPeer(new Cidr(block.Network, length)));
             at = at < 0 ? ~at : at;
-            // The first one behind a wider block is within the asked one, or none is.
+            // If any member lies within the requested CIDR, it is the first one at or after its position.
             if (at < set.Count && set[at].Block.Overlaps(block))
                 return set[at];
         }
         return null;
     }
 
-    /// <param name="At">A member of each that have addresses in common; null: none have.</param>
+    /// <param name="At">An overlapping pair with one member from each set; null if there is none.</param>
     private sealed record Meeting(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? At);
 }

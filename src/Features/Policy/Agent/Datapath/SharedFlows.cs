@@ -5,7 +5,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Flows that are made of the parts of several rules. Only flows whose parts have changed are made anew.</summary>
+/// <summary>Flows that consist of the parts of several rules. Only flows whose parts have changed are rebuilt.</summary>
 internal sealed class SharedFlows(DropCopies copies)
 {
     private readonly Dictionary<PersistenceId, Dictionary<FlowKey, Shared>> _byOwner = [];
@@ -25,7 +25,7 @@ internal sealed class SharedFlows(DropCopies copies)
         }
     }
 
-    /// <summary>Takes parts out that were added.</summary>
+    /// <summary>Removes parts that were added earlier.</summary>
     public void Remove(IEnumerable<PolicyPart> parts)
     {
         foreach (var part in parts)
@@ -44,7 +44,7 @@ internal sealed class SharedFlows(DropCopies copies)
 
     public IEnumerable<PolicyPart> PartsOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Parts ?? [];
 
-    /// <summary>The flows of each owner that has changed since the last call; none: the owner is gone.</summary>
+    /// <summary>The flows of each owner that has changed since the last call. An owner without flows has been removed.</summary>
     public IEnumerable<(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows)> TakeChanges(ulong cookie)
     {
         foreach (var owner in _changed)
@@ -79,7 +79,7 @@ internal sealed class SharedFlows(DropCopies copies)
             return true;
         }
 
-        /// <returns>Whether it was the last one of its kind.</returns>
+        /// <returns>Whether the last reference to the part was removed.</returns>
         public bool Remove(PolicyPart part)
         {
             var at = _parts.FindIndex(p => p.Part == part);
@@ -98,7 +98,7 @@ internal sealed class SharedFlows(DropCopies copies)
             Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(),
         });
 
-        /// <summary>All conjunctions; or what the first rule does, where those that drop come first.</summary>
+        /// <summary>All conjunctions, or else the actions of the first rule. Rules that drop come first.</summary>
         private ActionList Actions()
         {
             var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ThenBy(p => p.Rule).ToArray();

@@ -12,25 +12,25 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Asks all agents for the connections that they have recorded. Any thread.</summary>
+/// <summary>Queries all agents for their recorded connections. Can be called on any thread.</summary>
 /// <param name="recorder">Null if flow records are off.</param>
-/// <param name="remoting">Null: other agents can't be asked.</param>
+/// <param name="remoting">Null if other agents can't be queried.</param>
 internal sealed class ClusterConnections(
     NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterStatus> cluster, TimeProvider time,
     IConnectionRecords? recorder = null, AgentRemoting? remoting = null)
 {
-    /// <summary>Questions that are on their way at the same time.</summary>
+    /// <summary>The maximum number of concurrent requests.</summary>
     private const int Parallel = 16;
 
-    /// <summary>Of all nodes together, about 50 MB.</summary>
+    /// <summary>The limit for all nodes together, about 50 MB.</summary>
     private const int MaxConnections = 200_000;
 
-    /// <summary>A question is one message. With more selectors it is simpler to ask for everything.</summary>
+    /// <summary>A request must fit into one message. With more selectors it is simpler to request everything.</summary>
     private const int MaxSelectors = 200;
 
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(30);
 
-    /// <param name="of">Whose connections are wanted; empty: those of all pods.</param>
+    /// <param name="of">The pods whose connections are requested; empty for all pods.</param>
     public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(() =>
     {
         var namespaces = policies.Followed?.Namespaces;
@@ -45,7 +45,7 @@ internal sealed class ClusterConnections(
     {
         var (facts, now) = await loop.RunAsync(() => Task.FromResult((cluster(), state())));
         var bridge = now.Bridge.Configured;
-        // Pods go on while their node's agent is stopped, and then it has to be named.
+        // Pods keep running while their node's agent is stopped, so such a node must be reported.
         var others = facts.Members.Where(m => !m.IsFormer && m.Node != node && m.State != MemberState.Removed).ToArray();
         var most = Math.Max(100, MaxConnections / (others.Length + 1));
         var question = string.Create(CultureInfo.InvariantCulture, $"{PolicyPaths.Connections}?most={most}")
@@ -107,24 +107,24 @@ internal sealed class ClusterConnections(
         return status switch
         {
             200 => JsonSerializer.Deserialize(body, PolicyAnswerJson.Default.ConnectionsAnswer) ?? throw new JsonException("the answer is empty"),
-            // Its release has no such question.
+            // Its release does not have this route.
             404 => throw new IOException($"its agent records no connections: it has version {other.Version}"),
             _ => throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error),
         };
     }
 }
 
-/// <summary>What all nodes have seen.</summary>
-/// <param name="Silent">Those that are missing, or have not seen everything.</param>
-/// <param name="ClusterCidrs">The addresses of pods.</param>
-/// <param name="OfNodes">Those of them with which nodes speak to pods.</param>
+/// <summary>The connection records of all nodes.</summary>
+/// <param name="Silent">The nodes whose records are missing or incomplete.</param>
+/// <param name="ClusterCidrs">The address ranges of pods.</param>
+/// <param name="OfNodes">The addresses in these ranges that nodes use to reach pods.</param>
 internal sealed record ClusterRecords(
     ImmutableArray<ConnectionsAnswer> Answers, ImmutableArray<SilentAgent> Silent, ImmutableArray<Cidr> ClusterCidrs, ImmutableHashSet<IpAddress> OfNodes)
 {
-    /// <summary>Services have their addresses here.</summary>
+    /// <summary>The address ranges of Services.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
-    /// <summary>The nodes as rules mean them.</summary>
+    /// <summary>The nodes as peers of rules.</summary>
     public ImmutableArray<PeerNode> Nodes { get; init; } = [];
 
     /// <summary>The nodes' own addresses, which their pods always reach.</summary>

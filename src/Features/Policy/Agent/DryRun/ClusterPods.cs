@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The cluster's pods now, and those of the last day that are gone: who had which address, and what policies mean for them.</summary>
+/// <summary>The cluster's current pods and those deleted in the last day, with their addresses and the policies that apply to them.</summary>
 internal sealed class ClusterPods
 {
     private const int PageSize = 500;
@@ -25,16 +25,16 @@ internal sealed class ClusterPods
             _peers.SetNamespace(name, labels);
     }
 
-    /// <param name="From">An address may have had another pod before.</param>
+    /// <param name="From">The address may have belonged to another pod before this time.</param>
     internal sealed record Holder(PodInfo Pod, DateTimeOffset From, bool IsGone)
     {
         public string Name => $"{Pod.Namespace}/{Pod.Name}";
     }
 
-    /// <summary>Reads the pods that there are.</summary>
-    /// <param name="remembered">What nodes remember of their pods.</param>
-    /// <param name="clusterCidrs">The addresses of pods.</param>
-    /// <exception cref="KubernetesException">The API does not answer, or refuses.</exception>
+    /// <summary>Reads the existing pods.</summary>
+    /// <param name="remembered">The pods that the nodes have recorded.</param>
+    /// <param name="clusterCidrs">The address ranges of pods.</param>
+    /// <exception cref="KubernetesException">The API does not respond or rejects the request.</exception>
     public static async Task<ClusterPods> ReadAsync(
         IKubernetesApi api, FollowedPolicies followed, IEnumerable<RecordedPod> remembered, ImmutableArray<Cidr> clusterCidrs,
         CancellationToken cancellationToken)
@@ -65,24 +65,24 @@ internal sealed class ClusterPods
         return pods;
     }
 
-    /// <summary>Who had the address when a connection was last seen; null: no pod that is known.</summary>
+    /// <summary>The owner of the address when a connection was last seen; null if no known pod had it.</summary>
     public Holder? Find(NetworkName? network, IpAddress address, DateTimeOffset last) =>
         _holders.GetValueOrDefault((network, address)) is { } holder && holder.From <= last ? holder : null;
 
-    /// <summary>Whether a Service has endpoints outside of the pods' addresses. Connections to others are judged by the pod that answers.</summary>
+    /// <summary>Whether a Service has endpoints outside the pod network. Connections to other Services are evaluated against the backend pod.</summary>
     public bool LeadsOutside(ConnectionTuple toService) => _peers.Members(PeerSelector.OutsideServices)
         .Contains(new PolicyPeer(new Cidr(toService.Target, toService.Target.Width), new PortRange(toService.Protocol, toService.Port)));
 
     /// <summary>Whether the node has pods that policies may select.</summary>
     public bool AreOn(NodeName node) => _nodes.Contains(node.Value);
 
-    /// <summary>The pods that there are now, and that one of the scopes selects.</summary>
+    /// <summary>The existing pods that one of the scopes selects.</summary>
     public IEnumerable<PodInfo> Selected(IReadOnlyCollection<PodScope> scopes) => _now.Values.Where(p => !p.IsHostNetwork && scopes.Any(s => IsIn(s, p)));
 
     public bool IsIn(PodScope scope, PodInfo pod) =>
         scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, _followed.Namespaces.GetValueOrDefault(pod.Namespace)), pod.Labels);
 
-    /// <summary>What policies mean for some pods, wherever these are.</summary>
+    /// <summary>Compiles the policies for the given pods, regardless of their nodes.</summary>
     public PolicyState Compile(IEnumerable<PolicyDefinition> policies, IEnumerable<PodInfo> pods, ImmutableArray<PeerNode> nodes)
     {
         var compiled = new NodePolicies();
@@ -95,7 +95,7 @@ internal sealed class ClusterPods
             compiled.Set(policy);
         foreach (var pod in pods)
             compiled.SetPod(pod);
-        // The endpoints of Services are asked for once it is known which Services have some outside.
+        // Service endpoints are requested only after it is known which Services have endpoints outside the pod network.
         while (compiled.Awaited is { IsEmpty: false } awaited)
         {
             foreach (var selector in awaited)
@@ -104,12 +104,14 @@ internal sealed class ClusterPods
         return PolicyState.Empty.Apply(1, compiled.ChangeFrom(PolicyState.Empty, "tested"));
     }
 
-    /// <summary>Adds a pod that is gone, as far as its addresses are free: a rule can't tell it from the next pod with the same one.</summary>
-    /// <param name="its">A StatefulSet's pods come again under their names, so there may be several; the last one first.</param>
+    /// <summary>
+    /// Adds a deleted pod with those of its addresses that are still free: a rule can't distinguish it from the next pod with the same address.
+    /// </summary>
+    /// <param name="its">The pod's records, newest first. There may be several, because a StatefulSet recreates pods under the same name.</param>
     private void Remember(ImmutableArray<RecordedPod> its)
     {
         var last = its[0];
-        // The API learns of a new pod's address later than its node, and may have it as that of a pod whose end is not over.
+        // The API learns a new pod's address later than its node does, and may still list it for a terminating pod.
         var isNew = _now.GetValueOrDefault((last.Namespace, last.Name)) is { Addresses.IsEmpty: true, IsHostNetwork: false };
         var pod = new PodInfo(last.Namespace, isNew ? last.Name : $"{last.Name} (gone)", last.Labels,
             [.. its.SelectMany(p => p.Addresses).Distinct().Where(a => IsFree(null, a))],
@@ -151,7 +153,7 @@ internal sealed class ClusterPods
     private NetworkName? NetworkOf(string attachment) => _attachments.GetValueOrDefault(attachment);
 
     /// <summary>All objects of a kind.</summary>
-    /// <param name="mayBeAbsent">The cluster may lack the kind, or the agent have the roles of a release that did not read it: then there are none.</param>
+    /// <param name="mayBeAbsent">Return no objects if the cluster lacks the kind, or if the agent has the RBAC roles of a release that did not read it.</param>
     private static async IAsyncEnumerable<T> ListAsync<T>(
         IKubernetesApi api, ResourceKind<T> kind, bool mayBeAbsent, [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject

@@ -2,26 +2,26 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Says what policies would do if they were applied. Any thread.</summary>
+/// <summary>Reports the effect that policies would have if they were applied. Can be called on any thread.</summary>
 public interface IPolicyDryRun
 {
-    /// <param name="changed">New policies, or new versions of those of their names.</param>
+    /// <param name="changed">New policies, or new versions of existing policies with the same names.</param>
     /// <param name="deleted">Names of policies that would be deleted (<see cref="PolicyRef.IsCalled"/>).</param>
-    /// <param name="ns">The namespace of such a name without one.</param>
-    /// <exception cref="PolicyTrialException">There is no such policy, or the cluster's can't be read.</exception>
+    /// <param name="ns">The namespace for names that have none.</param>
+    /// <exception cref="PolicyTrialException">There is no such policy, or the cluster's policies can't be read.</exception>
     Task<PolicyTestAnswer> TestAsync(ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken);
 }
 
 /// <summary>Thrown when policies can't be tested.</summary>
 public sealed class PolicyTrialException : Exception
 {
-    /// <summary>The cluster can't be read: the same may succeed later.</summary>
+    /// <summary>The cluster can't be read. A retry may succeed.</summary>
     public PolicyTrialException(string message, Exception? inner = null)
         : base(message, inner)
     {
     }
 
-    /// <summary>Something is wrong with what was given.</summary>
+    /// <summary>The input is invalid.</summary>
     public PolicyTrialException(string message, string parameter, string value)
         : base(message) => (Parameter, Value) = (parameter, value);
 

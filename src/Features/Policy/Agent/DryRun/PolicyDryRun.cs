@@ -5,17 +5,15 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>
-/// Compiles the cluster's policies twice, with and without a change, and judges by both the connections that there have been. Changes nothing.
-/// </summary>
-/// <param name="followed">The cluster's policies now; null: they have not been read.</param>
-/// <param name="connections">Those of pods in these scopes.</param>
+/// <summary>Compiles the cluster's policies with and without a change, and evaluates the recorded connections against both. Changes nothing.</summary>
+/// <param name="followed">The cluster's current policies; null if they have not been read.</param>
+/// <param name="connections">Reads the connections of the pods in the given scopes.</param>
 internal sealed class PolicyDryRun(
     IKubernetesApi api, NodeName node, Func<Task<FollowedPolicies?>> followed, Func<ImmutableArray<PodScope>, CancellationToken,
         Task<ClusterRecords>> connections,
     TimeProvider time) : IPolicyDryRun
 {
-    /// <summary>Each test holds all of the cluster's pods in memory, so there is one at a time.</summary>
+    /// <summary>Each test holds all of the cluster's pods in memory, so only one runs at a time.</summary>
     private readonly SemaphoreSlim _turn = new(1);
 
     public async Task<PolicyTestAnswer> TestAsync(
@@ -37,7 +35,7 @@ internal sealed class PolicyDryRun(
     {
         var known = await followed() ?? throw new PolicyTrialException("the cluster's policies have not been read yet; fabric status says why");
         var gone = deleted.Select(name => Find(known.Policies, name, ns)).ToHashSet();
-        // As with kubectl apply, the last one of a name holds. In audit mode it would cut nothing, so it is tested as enforced.
+        // As with kubectl apply, the last policy with a name wins. In audit mode it would cut nothing, so it is tested as enforced.
         var @new = changed.GroupBy(p => p.Ref).ToDictionary(p => p.Key, p => p.Last() with { IsAudited = false });
         var old = known.Policies.Where(p => gone.Contains(p.Ref) || @new.ContainsKey(p.Ref)).ToArray();
         ImmutableArray<PodScope> scopes = [.. old.Concat(@new.Values).Select(p => p.Subject).OfType<PodScope>().Distinct()];
@@ -68,7 +66,7 @@ internal sealed class PolicyDryRun(
         int CountOf(PolicyDefinition policy) => policy.Subject is { } scope ? selected.Count(p => pods.IsIn(scope, p)) : 0;
     }
 
-    /// <summary>Connections of two nodes' pods are seen by both.</summary>
+    /// <summary>A connection between pods on two nodes is recorded by both nodes.</summary>
     private static IEnumerable<Judged> Ends(ClusterRecords seen, ClusterPods pods, ImmutableArray<PodScope> scopes)
     {
         var all = seen.Answers.SelectMany(a => a.Connections.Select(c => (By: a.Node, Seen: c)));
@@ -81,7 +79,7 @@ internal sealed class PolicyDryRun(
             var same = both.Select(c => c.Seen).ToArray();
             var last = same.Max(c => c.Last);
             var (source, target) = (pods.Find(network, connection.Source, last), pods.Find(network, connection.Target, last));
-            // A pod that nobody remembers: nobody knows its labels either.
+            // No node has a record of this pod, so its labels are unknown.
             if (source is null && IsPods(connection.Source) || target is null && IsPods(connection.Target))
                 continue;
             if (IsSelected(source) || IsSelected(target))
@@ -142,12 +140,12 @@ internal sealed class PolicyDryRun(
         };
     }
 
-    /// <param name="Source">Null: no pod.</param>
+    /// <param name="Source">Null if the source is not a pod.</param>
     private sealed record Judged(
         NetworkName? Network, ConnectionTuple Connection, ClusterPods.Holder? Source, ClusterPods.Holder? Target, DateTimeOffset First, DateTimeOffset Last,
         bool IsOpen)
     {
-        /// <summary>The addresses of the source's node, where these count: if the target is a Service.</summary>
+        /// <summary>The addresses of the source's node. Only needed if the target is a Service.</summary>
         public required ImmutableArray<IpAddress> Node { get; init; }
 
         /// <summary>Why the connection is not allowed; null if it is.</summary>

@@ -3,11 +3,12 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Who is behind the selectors of rules. Used on the event loop.</summary>
+/// <summary>Resolves the selectors of rules to their members. Used on the event loop.</summary>
 internal interface IPeerSets
 {
     /// <summary>
-    /// Called with a selector whose members have changed, and with the object's change that led to it, as a sentence; null: they are known now.
+    /// Called with a selector whose members have changed, and a sentence that describes the object change that caused it. The sentence is null when the
+    /// members have just become known.
     /// </summary>
     Action<PeerSelector, string?>? Changed { get; set; }
 
@@ -22,7 +23,7 @@ internal interface IPeerSets
 
     void RemoveOwn(string ns, string name);
 
-    /// <param name="labels">Null: it is gone.</param>
+    /// <param name="labels">Null if the namespace was deleted.</param>
     void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels);
 
     /// <summary>Keeps the members up to date until cancelled.</summary>

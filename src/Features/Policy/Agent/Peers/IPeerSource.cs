@@ -2,16 +2,16 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Another agent that knows who is behind selectors. Used on the event loop.</summary>
+/// <summary>Another agent that knows the members of selectors. Used on the event loop.</summary>
 internal interface IPeerSource
 {
-    /// <summary>Whether no other agent is reached, so that none will tell.</summary>
+    /// <summary>Whether no other agent is reachable, so that no updates will arrive.</summary>
     bool IsCutOff => false;
 
-    /// <summary>Follows the sets until cancelled, or until that agent does not answer any more.</summary>
-    /// <param name="sets">Each set's name, and the digest of the members that are known here; null: none are.</param>
-    /// <param name="begun">Called once an agent has taken the question; lines may come much later.</param>
+    /// <summary>Follows the sets until cancelled, or until the other agent stops responding.</summary>
+    /// <param name="sets">Each set's name, and the digest of the locally known members; null if none are known.</param>
+    /// <param name="begun">Called once an agent has accepted the request. Lines may arrive much later.</param>
     /// <param name="told">Receives each line.</param>
-    /// <exception cref="IOException">Nobody can be asked, or the agent does not answer.</exception>
+    /// <exception cref="IOException">There is no agent to query, or the agent does not respond.</exception>
     Task FollowAsync(ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken);
 }

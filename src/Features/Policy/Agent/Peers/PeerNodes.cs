@@ -5,17 +5,17 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The cluster's nodes as a node's journal has them.</summary>
+/// <summary>The cluster's nodes according to a node's journal.</summary>
 internal static class PeerNodes
 {
     public static ImmutableArray<PeerNode> Of(NodeState state) =>
     [
         .. state.Bridge.Configured is { } bridge ? new[] { Of(bridge.Vteps, bridge.PodCidrs) } : [],
-        // Nodes that are not in the mesh give those addresses to pods.
+        // Nodes that are not in the mesh assign those addresses to pods.
         .. state.Tunnels.Values.Where(t => t.Key is null).Select(t => Of(t.Vteps.AddRange(t.Addresses ?? []), t.PodCidrs)),
     ];
 
-    /// <summary>What has become of the nodes between two states; null: they are the same.</summary>
+    /// <summary>Describes how the nodes changed between two states; null if they did not.</summary>
     public static string? Difference(NodeState before, NodeState after)
     {
         if (ReferenceEquals(before.Tunnels, after.Tunnels))

@@ -5,14 +5,14 @@ using System.Text;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The members of a set and how they have changed. Each change is worked out once, for any number of readers.</summary>
-/// <remarks>A reader keeps the step that it has told; steps that nobody keeps are garbage. Lives on the event loop.</remarks>
+/// <summary>The members of a set and their change history. Each change is computed once, for any number of readers.</summary>
+/// <remarks>Each reader references the last step that it sent, and unreferenced steps are garbage-collected. Lives on the event loop.</remarks>
 internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
 {
     /// <summary>The newest step.</summary>
     public Step Last { get; private set; } = new(members, [], [], null);
 
-    /// <returns>Whether that is news.</returns>
+    /// <returns>Whether the members changed.</returns>
     public bool Follow(ImmutableSortedSet<PolicyPeer> now, string? because)
     {
         if (ReferenceEquals(Last.Members, now))
@@ -24,7 +24,7 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
         return true;
     }
 
-    /// <summary>What is the same for equal sets, in all agents.</summary>
+    /// <summary>A digest that is the same for equal sets on all agents.</summary>
     public static string DigestOf(ImmutableSortedSet<PolicyPeer> members)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -3,21 +3,21 @@ using System.Collections.Immutable;
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// What this agent has heard of policies and of what they depend on, one change after the other. So each change of the journal is the work of one object, which
+/// Queues the changes of policies and their dependencies that this agent has received. Each change in the journal is therefore caused by one object, which
 /// it names.
 /// </summary>
 /// <remarks>
-/// There are two sets of policies. The first has everything at once, and so it is asked early who is behind new selectors. The second follows change by change.
-/// Lives on the event loop.
+/// There are two copies of the policies. The first applies every change immediately, so that the members of new selectors are requested early. The second
+/// applies one change at a time. Lives on the event loop.
 /// </remarks>
-/// <param name="membersOf">Gives a selector's members; null while they are not known.</param>
+/// <param name="membersOf">Returns a selector's members; null while they are not known.</param>
 internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf)
 {
     private readonly NodePolicies _first = new();
     private readonly NodePolicies _second = new();
     private readonly Queue<Change> _changes = [];
 
-    /// <summary>How many changes have been heard of.</summary>
+    /// <summary>The number of changes received.</summary>
     public long Count { get; private set; }
 
     /// <inheritdoc cref="NodePolicies.Followed"/>
@@ -29,27 +29,27 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     /// <inheritdoc cref="NodePolicies.Audited"/>
     public AuditedPolicies Audited() => _second.Audited();
 
-    /// <summary>Takes a change, which comes after all others.</summary>
-    /// <param name="because">The object that it is of, as a sentence; null: it only completes the one before.</param>
-    /// <param name="at">When it was heard of.</param>
+    /// <summary>Appends a change to the queue.</summary>
+    /// <param name="because">A sentence that names the changed object; null if the change only completes the previous one.</param>
+    /// <param name="at">When the change was received.</param>
     public void Hear(string? because, long at, Action<NodePolicies> change)
     {
         change(_first);
         _changes.Enqueue(new Change(++Count, because, at, change, null, null));
     }
 
-    /// <summary>The same with the members of a selector.</summary>
+    /// <summary>Appends a change of a selector's members.</summary>
     public void Hear(string? because, long at, PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
         _first.SetMembers(selector, members);
         _changes.Enqueue(new Change(++Count, because, at, policies => policies.SetMembers(selector, members), selector, members));
     }
 
-    /// <summary>Tells at once who is behind a selector that is followed now.</summary>
+    /// <summary>Immediately sets the members of a newly followed selector.</summary>
     public void Know(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _first.SetMembers(selector, members);
 
-    /// <summary>Goes on to the next change, with what completes it.</summary>
-    /// <returns>Null: there is none.</returns>
+    /// <summary>Applies the next change, together with the changes that complete it.</summary>
+    /// <returns>Null if no change is queued.</returns>
     public Step? Next()
     {
         if (!_changes.TryDequeue(out var change))
@@ -65,7 +65,7 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
         return new Step(change.Number, because ?? "the members of policies' selectors are known", at);
     }
 
-    /// <summary>Goes on to the end, as one change.</summary>
+    /// <summary>Applies all queued changes as one step.</summary>
     public Step All(string because, long at)
     {
         while (_changes.TryDequeue(out var change))
@@ -74,14 +74,14 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
         return new Step(Count, because, at);
     }
 
-    /// <summary>What must be journalled for the last step.</summary>
+    /// <summary>The event to journal for the last step.</summary>
     public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _second.ChangeFrom(state, step.Because) with
     {
         AreRead = state.AreRead ? null : true,
         AnyExist = state.AnyExist == _second.AnyExist ? null : _second.AnyExist,
     };
 
-    /// <summary>Selectors that are new with a change have the members that they had next, so that a new rule does not begin with nobody.</summary>
+    /// <summary>Gives a change's new selectors the first members received for them afterwards, so that a new rule does not start without peers.</summary>
     private void Complete()
     {
         while (true)
@@ -98,8 +98,8 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     private readonly record struct Change(
         long Number, string? Because, long At, Action<NodePolicies> Apply, PeerSelector? Selector, ImmutableSortedSet<PolicyPeer>? Members);
 
-    /// <param name="Number">The last change that is in it, as <see cref="Count"/> had it then.</param>
+    /// <param name="Number">The last included change, as the value of <see cref="Count"/> at that time.</param>
     /// <param name="Because">The object's change, as a sentence.</param>
-    /// <param name="At">When it was heard of.</param>
+    /// <param name="At">When the change was received.</param>
     internal sealed record Step(long Number, string Because, long At);
 }

@@ -6,11 +6,11 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Asks for peers through the cluster of agents.</summary>
-/// <param name="holder">The node with the singletons, as last heard.</param>
+/// <summary>Requests peers from other agents in the cluster.</summary>
+/// <param name="holder">The last known leader node.</param>
 internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder) : IPeerSource
 {
-    /// <summary>A question is one message, which has a largest size.</summary>
+    /// <summary>A request must fit into one message, whose size is limited.</summary>
     private const int SetsTogether = 1000;
 
     public bool IsCutOff => remoting.IsCutOff;
@@ -21,7 +21,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         var (loop, node) = (SynchronizationContext.Current!, holder());
         using var together = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var questions = sets.Chunk(SetsTogether).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
-        // When one ends, all are asked anew.
+        // When one request ends, all are restarted.
         await Task.WhenAny(questions);
         await together.CancelAsync();
         await Task.WhenAll(questions);
@@ -50,7 +50,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         return $"{PolicyPaths.PolicyPeers}?{string.Join('&', isForAll ? values.Prepend("for=all") : values)}";
     }
 
-    /// <summary>Gives each line as soon as it is whole.</summary>
+    /// <summary>Delivers each line as soon as it is complete.</summary>
     private sealed class LineStream(Action<byte[]> take) : WriteOnlyStream
     {
         private readonly ArrayBufferWriter<byte> _begun = new();

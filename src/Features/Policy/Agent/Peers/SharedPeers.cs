@@ -5,35 +5,35 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Lets the agent with the singletons watch all pods, and follows the sets that it works out.</summary>
+/// <summary>Lets the leader watch all pods, and follows the sets that the leader computes.</summary>
 /// <remarks>
 /// <para>
-/// What was told last holds while nobody tells. An agent that has never heard of a set watches the pods itself after some seconds. So does one that
-/// reaches no other agent, the later the larger the cluster is: thousands of agents that list all pods at once would be worse than old members. One that
-/// reaches others waits for minutes, because somebody will tell again.
+/// The last received members stay in effect while no agent sends updates. An agent that has never received a set watches the pods itself after a few
+/// seconds. So does an agent that can't reach any other, after a delay that grows with the cluster: thousands of agents listing all pods at once would be
+/// worse than stale members. An agent that can reach others waits for minutes, because updates will resume.
 /// </para>
-/// <para>Who has the addresses of this node's own pods is not for others to say. Lives on the event loop.</para>
+/// <para>Other agents never decide which pod owns the address of a local pod. Lives on the event loop.</para>
 /// </remarks>
-/// <param name="others">Null: nobody can be asked.</param>
-/// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+/// <param name="others">Null if no other agent can be queried.</param>
+/// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
 internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isSingleton, TimeProvider time, Func<double> jitter)
     : IPeerSets
 {
-    /// <summary>How long an agent waits to be told of a set for the first time.</summary>
+    /// <summary>How long an agent waits to receive a set for the first time.</summary>
     public static TimeSpan FirstWithin { get; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long it believes what it was told after the last contact, at least.</summary>
+    /// <summary>The minimum time for which it trusts received members after the last contact.</summary>
     public static TimeSpan HoldsFor { get; } = TimeSpan.FromMinutes(3);
 
-    /// <summary>If all agents are cut off from each other, one after the other lists the pods, on average so long after the one before.</summary>
+    /// <summary>The average interval between two agents listing the pods if all agents are cut off from each other.</summary>
     private static readonly TimeSpan BetweenLists = TimeSpan.FromMilliseconds(40);
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    /// <summary>Changes that come together are told together.</summary>
+    /// <summary>Changes within this interval are sent together.</summary>
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
 
-    /// <summary>So many members are compared to tell each of several changes by itself. Of more, only the whole is told.</summary>
+    /// <summary>The maximum number of members compared in order to send several changes separately. Above it, only the combined change is sent.</summary>
     private const int MaxCompared = 100_000;
 
     private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _told = [];
@@ -64,7 +64,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     /// <summary>How many nodes the cluster has.</summary>
     public Func<int> Nodes { get; init; } = () => 1;
 
-    /// <summary>Gives what an earlier agent of this node was told of a set; null: nothing.</summary>
+    /// <summary>Returns the members of a set that a previous agent on this node received; null if there are none.</summary>
     public Func<string, ImmutableSortedSet<PolicyPeer>?> Remembered { get; init; } = _ => null;
 
     /// <summary>Whether this agent watches all pods itself.</summary>
@@ -86,7 +86,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     public void SetOwn(PodInfo pod)
     {
         watched.SetOwn(pod);
-        // Others may still say that an address is an earlier pod's.
+        // Other agents may still attribute an address to its previous pod.
         foreach (var (selector, told) in _told.ToArray())
         {
             if (selector.Scope is not null && WatchedPeers.In(told, selector, pod).Any())
@@ -105,14 +105,14 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         await TaskGroup.RunAsync(term => [watched.RunAsync(term), ChooseAsync(term), AskAsync(term), StepAsync(term)], cancellationToken);
     }
 
-    /// <summary>Streams the members of the sets to another agent until cancelled. Call it on the event loop; lines are written there too.</summary>
+    /// <summary>Streams the members of the sets to another agent until cancelled. Call this on the event loop, where lines are also written.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the client has; null: it has none.</param>
-    /// <param name="isForAll">Whether only the agent with the singletons may answer.</param>
-    /// <returns>False at once if this agent can't answer.</returns>
+    /// <param name="isForAll">Whether only the leader may answer.</param>
+    /// <returns>False immediately if this agent can't answer.</returns>
     public async Task<bool> TellAsync(
         ImmutableSortedDictionary<string, string?> sets, bool isForAll, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
-        // Two that pass on what the other one says would believe each other for ever.
+        // Two agents that relay each other's data would keep trusting it forever.
         if (!isSingleton() && (isForAll || !_isTold))
             return false;
         var readers = sets.Select(s => new Reader(PeerSelector.Parse(s.Key), s.Value)).ToArray();
@@ -121,14 +121,14 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
             if (!_served.TryGetValue(reader.Selector, out var served))
                 _served[reader.Selector] = served = new Served();
             served.Readers++;
-            // This agent may follow the set already, and then nothing else would begin its trail.
+            // This agent may already follow the set, in which case nothing else would start its history.
             _dirty.TryAdd(reader.Selector, []);
         }
         _changes.Set();
         Want();
         try
         {
-            // Says that there is somebody who will tell.
+            // Signals that this agent has accepted the request.
             await write([]);
             while (true)
             {
@@ -169,11 +169,11 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         }
         _wake.Set();
         _wants.Set();
-        // Ask for the new ones too.
+        // Restart the request to include the new selectors.
         _question?.Cancel();
     }
 
-    /// <summary>Watches all pods where nobody else does it for this agent.</summary>
+    /// <summary>Watches all pods if no other agent does so for this one.</summary>
     private async Task ChooseAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -198,7 +198,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
 
     private bool IsAloneTooLong()
     {
-        // Who tells may lack the right to read Services, and others would lack it too.
+        // The serving agent may lack permission to read Services, and then the other agents would lack it too.
         var within = _wanted.All(s => _told.ContainsKey(s) || (s.IsOfServices && _wasTold)) ? HoldsFor * _timeout : FirstWithin;
         if (others is { IsCutOff: true } && Nodes() * (_timeout - 1) * BetweenLists is var turn && turn < within)
             within = turn;
@@ -226,11 +226,11 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
             }
             catch (IOException)
             {
-                // What was told last holds. That agents do not reach each other is told elsewhere.
+                // The last received members stay in effect. Unreachable agents are reported elsewhere.
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                // Other sets are wanted now, or this agent has got the singletons.
+                // Different sets are needed now, or this agent has become the leader.
             }
             _question = null;
             _isTold = false;
@@ -241,7 +241,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }
 
-    /// <summary>What the answer can begin with. What a watch of this agent has shown is newer than what it was told.</summary>
+    /// <summary>The baseline for the response. Members from this agent's own watch are newer than received ones.</summary>
     private ImmutableSortedDictionary<string, string?> Known()
     {
         foreach (var selector in _wanted)
@@ -276,7 +276,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
         _changes.Set();
     }
 
-    /// <summary>Works out what others are to be told.</summary>
+    /// <summary>Computes the updates to send to other agents.</summary>
     private async Task StepAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -312,7 +312,7 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
             [var first, .. var more] => $"{first}, and {more.Length} more change{(more.Length == 1 ? "" : "s")}",
         };
 
-    /// <summary>What an agent has been told of one set.</summary>
+    /// <summary>Tracks the updates of one set that were sent to one agent.</summary>
     private sealed class Reader(PeerSelector selector, string? digest)
     {
         private PeerSetHistory.Step? _step;

@@ -15,7 +15,7 @@ internal sealed partial class WatchedPeers
     private bool _knowsEndpoints;
     private bool _knowsAddresses;
 
-    /// <summary>Whether this agent is to watch Services and may not, as with the roles of a release that did not.</summary>
+    /// <summary>Whether this agent needs to watch Services but lacks permission, as with the RBAC roles of a release that did not watch them.</summary>
     public bool AreServicesForbidden => IsWatching && (IsForbidden(_services?.Fault) || IsForbidden(_endpoints?.Fault));
 
     private static bool IsForbidden(KubernetesException? fault) => fault?.Fault == ApiFault.Forbidden;
@@ -24,7 +24,7 @@ internal sealed partial class WatchedPeers
 
     private bool KnowsServices(PeerSelector selector) => IsOfEndpoints(selector) ? _knowsServices && _knowsEndpoints : _knowsAddresses;
 
-    // Of thousands of Services and EndpointSlices few have an endpoint outside, and of the others hardly more than their names is kept.
+    // Few of thousands of Services and EndpointSlices have an endpoint outside the pod network. For the rest, little more than the name is kept.
     private Informer<ServiceObject, ServicePorts?> Services() =>
         _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, Report, jitter) { Told = Take };
 

@@ -7,17 +7,15 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>
-/// Works the members out from watches of the whole cluster's pods, nodes and Services, which go on as long as a followed selector needs them.
-/// </summary>
+/// <summary>Computes members from cluster-wide watches of pods, nodes and Services. Each watch runs as long as a followed selector needs it.</summary>
 /// <remarks>With <see cref="IsWatching"/> off it knows this node's own pods only.</remarks>
-/// <param name="pods">The blocks of all pods' addresses.</param>
+/// <param name="pods">The CIDRs of all pod addresses.</param>
 internal sealed partial class WatchedPeers(
     IKubernetesApi api, NodeName node, ImmutableArray<Cidr> pods, TimeProvider time, AgentLog log, Func<double> jitter) : IPeerSets
 {
     private readonly PeerIndex _index = new();
 
-    /// <summary>The pods that the index has from this node, not from the watch. A pod's successor of the same name may be elsewhere.</summary>
+    /// <summary>The pods that the index got from this node instead of the watch. A later pod with the same name may run on another node.</summary>
     private readonly Dictionary<(string, string), PodInfo> _own = [];
 
     private readonly ChangeSignal _follows = new();
@@ -53,7 +51,7 @@ internal sealed partial class WatchedPeers(
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
         (selector.Scope is not null ? _knowsPods : selector.NodeLabels is not null ? _knowsNodes : KnowsServices(selector)) ? _index.Members(selector) : null;
 
-    /// <summary>What another agent says of a selector, except of this node's own pods: the API learns later than the node who has an address.</summary>
+    /// <summary>Corrects the members from another agent with this node's own pods: the node learns who owns an address before the API does.</summary>
     public ImmutableSortedSet<PolicyPeer> Correct(PeerSelector selector, ImmutableSortedSet<PolicyPeer> told) => selector.Scope is null ? told
         : told.Except(_own.Values.Where(pod => pod.Claim.IsAttached).SelectMany(pod => In(told, selector, pod))).Union(_index.Members(selector));
 
@@ -63,7 +61,7 @@ internal sealed partial class WatchedPeers(
         foreach (var address in selector.AddressesOf(pod))
         {
             var host = new Cidr(address, address.Width);
-            // Those with ports follow.
+            // Members with ports sort after this position.
             var first = members.IndexOf(new PolicyPeer(host));
             for (var next = first < 0 ? ~first : first; next < members.Count && members[next].Block == host; next++)
                 yield return members[next];
@@ -106,7 +104,7 @@ internal sealed partial class WatchedPeers(
             ], cancellationToken);
     }
 
-    /// <summary>Watches as long as a selector needs it. What it had learned is forgotten then, because it would grow old.</summary>
+    /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
     private async Task WatchAsync<T, TKept>(
         Predicate<PeerSelector> needs, Func<Informer<T, TKept>> make, Action<bool> know, Action<ObjectKey> forget, CancellationToken cancellationToken)
         where T : class, IApiObject
@@ -141,7 +139,7 @@ internal sealed partial class WatchedPeers(
         }
     }
 
-    // A list from the API server's cache would come in one piece, and this one may be of all the cluster's pods.
+    // A list from the API server's cache would not be paginated, and this one may contain all pods of the cluster.
     private Informer<PodObject, bool> Pods() =>
         new(api, PodObject.Resource, new ObjectQuery(FieldSelector: $"spec.nodeName!={node.Value}"), Take, time, log.Warn, jitter)
         {
@@ -184,7 +182,7 @@ internal sealed partial class WatchedPeers(
         return true;
     }
 
-    /// <summary>Puts a node into an index with the addresses that rules mean by it.</summary>
+    /// <summary>Adds a node to an index, with the addresses that rules match for it.</summary>
     public static void Put(PeerIndex index, NodeObject node) =>
         index.SetNode(node.Metadata.Name ?? "", node.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, node.AddressesOfNode());
 
@@ -199,7 +197,7 @@ internal sealed partial class WatchedPeers(
     {
         foreach (var selector in _index.TakeChanged())
         {
-            // While a list comes in, each of its pods would be told.
+            // Otherwise every pod of the initial list would be reported as a change.
             if (!IsWatching || Members(selector) is not null)
                 Changed?.Invoke(selector, $"{kind} {(ns is null ? "" : $"{ns}/")}{name} {what}");
         }
