@@ -14,11 +14,11 @@ public static class AtomicFile
     public const UnixFileMode Executable =
         Readable | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>Writes a file beside the old one, syncs it, and renames it. This can also replace a program that is running.</summary>
+    /// <summary>Writes a file next to the old one, syncs it, and renames it. This can also replace a program that is running.</summary>
     /// <exception cref="IOException">The old content is still there, or may be after a power cut.</exception>
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
-        // Runtimes read every *.conf and *.conflist in their directory, so the temporary name has another ending.
+        // Runtimes read every *.conf and *.conflist in their directory, so the temporary name has a different extension.
         var beside = BesideOf(path);
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode };
         using (var file = new FileStream(beside, options))
@@ -32,7 +32,7 @@ public static class AtomicFile
         SyncNames(path);
     }
 
-    /// <summary>As <see cref="Write"/>, but does nothing if the file is like that already: a full disk then stops nobody.</summary>
+    /// <summary>As <see cref="Write"/>, but does nothing if the file is already up to date, so that a full disk causes no failure.</summary>
     /// <exception cref="IOException">The old content is still there, or may be after a power cut.</exception>
     public static void Ensure(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
@@ -53,7 +53,7 @@ public static class AtomicFile
     /// <summary>The path of the new content while it is written. A crash may leave this file behind.</summary>
     public static string BesideOf(string path) => $"{path}.fabric-new";
 
-    /// <summary>Whether it has that content and mode already.</summary>
+    /// <summary>Whether the file already has this content and mode.</summary>
     public static bool Is(string path, ReadOnlySpan<byte> content, UnixFileMode mode) =>
         File.Exists(path) && File.GetUnixFileMode(path) == mode && new FileInfo(path).Length == content.Length
         && File.ReadAllBytes(path).AsSpan().SequenceEqual(content);

@@ -20,7 +20,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog
         while (true)
         {
             await changed.WaitAsync(cancellationToken);
-            // Changes that come together are handled once.
+            // Handle a burst of changes once.
             await Task.Delay(SettleFor, time, cancellationToken);
             Changed?.Invoke();
         }
@@ -37,7 +37,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog
             }
             catch (OperationCanceledException)
             {
-                // The agent ends.
+                // The agent is stopping.
             }
         }
     }

@@ -2,33 +2,33 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Base;
 
-/// <summary>A feature of the agent, or a part of one. It is made on the event loop once the journal is read, and runs there.</summary>
+/// <summary>A feature of the agent, or a part of one. It is created on the event loop once the journal is read, and runs there.</summary>
 public interface IAgentPart
 {
-    /// <summary>Whether it begins at once. The others wait until the node has recovered, and what the state says of kernel and Open vSwitch is true.</summary>
+    /// <summary>Whether the part starts at once. Other parts wait until the node has recovered and the kernel and Open vSwitch match its state.</summary>
     bool BeginsAtOnce => false;
 
-    /// <summary>Whether the journal has what the part follows. After a lost journal, flows stay unchanged until all parts have synced.</summary>
+    /// <summary>Whether the journal has the data that the part follows. After a lost journal, flows stay unchanged until all parts have synced.</summary>
     bool HasSynced => true;
 
-    /// <summary>Reads what the node's state needs of it, before anything compares that with kernel and Open vSwitch.</summary>
+    /// <summary>Loads the part's share of the node's state, before the state is compared with the kernel and Open vSwitch.</summary>
     Task LoadAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs until cancelled. One that ends before ends the agent.</summary>
+    /// <summary>Runs until cancelled. A part that ends earlier stops the agent.</summary>
     Task RunAsync(CancellationToken cancellationToken);
 }
 
-/// <summary>How features register what the agent is to run.</summary>
+/// <summary>Registers the parts that the agent runs.</summary>
 public static class AgentPartRegistration
 {
-    /// <summary>Adds a part, which others can ask for by its type too.</summary>
+    /// <summary>Adds a part that can also be resolved by its own type.</summary>
     public static IServiceCollection AddPart<T>(this IServiceCollection services, Func<IServiceProvider, T> make)
         where T : class, IAgentPart => services.AddSingleton(make).AddSingleton<IAgentPart>(s => s.GetRequiredService<T>());
 
-    /// <summary>Adds a part that is made from registered services alone.</summary>
+    /// <summary>Adds a part that is created from registered services alone.</summary>
     public static IServiceCollection AddPart<T>(this IServiceCollection services)
         where T : class, IAgentPart => services.AddPart(s => s.Make<T>());
 
-    /// <summary>Makes an object from what is given, and from registered services for the rest of its constructor's parameters.</summary>
+    /// <summary>Creates an object from the given arguments. The remaining constructor parameters come from registered services.</summary>
     public static T Make<T>(this IServiceProvider services, params object[] given) => ActivatorUtilities.CreateInstance<T>(services, given);
 }

@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Base;
 
-/// <summary>Opens the node's journal; a damaged one is kept beside and a new one is begun.</summary>
+/// <summary>Opens the node's journal. A damaged journal is moved aside and replaced by a new one.</summary>
 public static class JournalFile
 {
-    /// <returns>The journal, and the event that tells of a replacement if there was one.</returns>
+    /// <returns>The journal, and the event that reports a replacement if there was one.</returns>
     /// <exception cref="AgentException">The journal was written by a newer version, or can't be opened at all.</exception>
     public static (SqliteNodeJournal Journal, NodeEvent.JournalReplaced? Replaced) Open(
         string path, long incarnation, TimeProvider time, AgentLog log)
@@ -33,7 +33,7 @@ public static class JournalFile
         }
     }
 
-    /// <summary>Keeps a damaged journal beside and begins a new one.</summary>
+    /// <summary>Moves a damaged journal aside and starts a new one.</summary>
     public static (SqliteNodeJournal Journal, NodeEvent.JournalReplaced Replaced) Replace(
         string path, JournalException damage, TimeProvider time, AgentLog log)
     {

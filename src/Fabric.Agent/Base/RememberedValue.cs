@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Agent.Base;
 
-/// <summary>A JSON file in the state directory with something read from the Kubernetes API, for a start while the API server is down.</summary>
+/// <summary>A JSON file in the state directory that caches a value from the Kubernetes API, for a start while the API server is down.</summary>
 /// <param name="what">Names the value in messages.</param>
 public sealed class RememberedValue<T>(string path, JsonTypeInfo<T> json, string what, Action<string> report)
 {

@@ -6,8 +6,8 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Base;
 
-/// <summary>What belongs to this node alone and outlives the agent: its uid, its incarnation, its journal.</summary>
-/// <remarks>A lock (flock) allows one agent per directory. A second agent is refused while the first one lives.</remarks>
+/// <summary>The node-local data that outlives the agent: the node's uid, incarnation and journal.</summary>
+/// <remarks>A lock (flock) allows one agent per directory. A second agent is refused while the first one runs.</remarks>
 public sealed class StateDirectory : IDisposable
 {
     private readonly FileLock _lock;
@@ -22,16 +22,14 @@ public sealed class StateDirectory : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Drawn at random at the first start, so a reinstalled node is a new node.</summary>
+    /// <summary>Generated randomly at the first start, so a reinstalled node is a new node.</summary>
     public string Uid { get; }
 
-    /// <summary>
-    /// Higher at each start, and after a removal from the cluster; it is on disk before anything is written under it.
-    /// </summary>
+    /// <summary>Increases at each start and after a removal from the cluster. It is on disk before anything is written under it.</summary>
     public long Incarnation { get; private set; }
 
-    /// <summary>Goes on under a higher incarnation; a lower one changes nothing.</summary>
-    /// <remarks>On a disk that can't be written it is in the cluster's lease alone, and the next start goes beyond that.</remarks>
+    /// <summary>Raises the incarnation. A lower value is ignored.</summary>
+    /// <remarks>If the disk can't be written, only the node's lease has the new value, and the next start uses a higher one.</remarks>
     public void RaiseIncarnation(long to)
     {
         if (to <= Incarnation)
@@ -74,9 +72,9 @@ public sealed class StateDirectory : IDisposable
     /// <summary>Whether an agent has ever started with the directory.</summary>
     public static bool IsInUse(string path) => File.Exists(IncarnationPath(path));
 
-    /// <summary>Makes sure that the disk has an incarnation, before anything is written under it.</summary>
+    /// <summary>Makes sure that the incarnation is on disk before anything is written under it.</summary>
     /// <exception cref="IOException">The incarnation can't be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">As well.</exception>
+    /// <exception cref="UnauthorizedAccessException">The incarnation can't be written.</exception>
     public static void EnsureCounted(string path, long incarnation)
     {
         if (LastIn(path) < incarnation)
@@ -131,11 +129,11 @@ public sealed class StateDirectory : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The journal does not begin without it.
+            // Nothing is written to the journal until the incarnation is on disk.
         }
     }
 
-    /// <summary>A full disk has no room for a second file. The number then goes over the old one, in the same block.</summary>
+    /// <summary>A full disk has no space for a second file, so the number then overwrites the old one in place, in the same block.</summary>
     private static void Count(string path, long incarnation)
     {
         var text = incarnation.ToString(CultureInfo.InvariantCulture);

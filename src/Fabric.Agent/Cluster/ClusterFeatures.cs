@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>What features have added to this node's part in the cluster, in the order of their registration.</summary>
+/// <summary>The stream followers and singleton controllers that features have added, in registration order.</summary>
 public sealed record ClusterFeatures(IEnumerable<StreamFollower> Followers, IEnumerable<SingletonControllerFactory> Controllers);
 
 public static class ClusterFeatureRegistration

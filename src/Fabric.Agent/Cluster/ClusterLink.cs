@@ -12,10 +12,10 @@ namespace Fabric.Agent.Cluster;
 /// <summary>This node's side of the cluster: its own contribution, and the cluster streams that it follows.</summary>
 /// <param name="here">The parts of this node that the cluster's streams act on.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
-/// <param name="confirmed">Called on the loop once this node has read and adopted all that the store knows of its blocks.</param>
+/// <param name="confirmed">Called on the loop once this node has read and adopted its blocks from the store.</param>
 /// <remarks>
-/// Every cluster event is copied into the node's journal before it is acted on, so the mesh survives a restart without the store.
-/// Lives on the event loop. A store that can't be reached stops nothing here.
+/// Every cluster event is copied into the node's journal before it is acted on, so the mesh survives a restart without the store. Lives on the event loop. An
+/// unreachable store blocks nothing here.
 /// </remarks>
 public sealed class ClusterLink(
     ClusterAccess access, NodeParameters node, NodeInCluster here, long incarnation, ClusterFeatures features,
@@ -39,10 +39,10 @@ public sealed class ClusterLink(
 
     public ChangeSignal Changes => _contact.Changes;
 
-    /// <summary>Where the cluster of agents wants the singletons; null without it.</summary>
+    /// <summary>The Akka cluster's choice of node for the singletons; null without remoting.</summary>
     public SingletonPlacement? Placement { get; init; }
 
-    /// <summary>Whose agents the cluster of agents hears of; null without it.</summary>
+    /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? Heard { get; init; }
 
     /// <summary>The cluster operations that this agent offers to operators.</summary>
@@ -54,7 +54,7 @@ public sealed class ClusterLink(
     /// </summary>
     public bool HasSynced => _mesh is { IsCarriedOut: true } && _networkMeshes is { AreCarriedOut: true };
 
-    /// <summary>Whether this node certainly runs the cluster's singletons.</summary>
+    /// <summary>Whether this node is certain to be the leader, which runs the cluster's singletons.</summary>
     public bool IsSingleton => _part?.Singletons?.IsHolder ?? false;
 
     /// <summary>This node's own actors for the cluster's streams; null before it has joined.</summary>
@@ -63,21 +63,21 @@ public sealed class ClusterLink(
     /// <summary>Whether the store has stopped delivering a stream's events.</summary>
     public bool IsInterrupted(PersistenceId stream) => _contact.IsInterrupted(stream.ToString());
 
-    /// <summary>Tells the cluster which interfaces this node has, now or when it joins.</summary>
+    /// <summary>Publishes this node's interfaces to the cluster, now or when the node joins.</summary>
     public void Publish(ImmutableArray<NodeInterface> interfaces)
     {
         _interfaces = interfaces;
         _part?.Publish(interfaces);
     }
 
-    /// <summary>The node that runs them, as last heard.</summary>
+    /// <summary>The last known leader.</summary>
     public NodeName? Singleton => _members?.State?.Singleton?.Node;
 
-    /// <summary>The members whose agents are frozen, down or cut off, as last heard.</summary>
+    /// <summary>The members whose agents are frozen, down or cut off, as last reported.</summary>
     public IEnumerable<NodeName> AbsentMembers =>
         (_members?.State?.Members.Values ?? []).Where(m => m.State is MemberState.Unreachable or MemberState.Down).Select(m => m.Node);
 
-    /// <summary>The cluster as this node knows it. Call it on the event loop; it never asks the store.</summary>
+    /// <summary>The cluster as this node knows it. Call it on the event loop; it never queries the store.</summary>
     public ClusterStatus Read() => new(
         node.Options.ClusterStore.ToString(),
         StoreFault is null,
@@ -93,7 +93,7 @@ public sealed class ClusterLink(
         Upgrade = Upgrade(),
     };
 
-    /// <summary>Joins, and takes part until cancelled.</summary>
+    /// <summary>Joins the cluster and participates until cancelled.</summary>
     /// <exception cref="AgentException">Another node has this name or uid, or a newer agent of this node has started.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -125,7 +125,7 @@ public sealed class ClusterLink(
             ], cancellationToken);
     }
 
-    /// <summary>Without the store, the journal says what was final when the node last knew.</summary>
+    /// <summary>Without the store, the journal provides the last known finalized level.</summary>
     private UpgradeStatus Upgrade()
     {
         var (members, newest, after) = (_members?.State, node.Streams.Catalog.Level, node.Options.FinalizeAfter);
@@ -139,7 +139,7 @@ public sealed class ClusterLink(
         };
     }
 
-    /// <summary>Faults that keep no pod from being attached, one sentence each.</summary>
+    /// <summary>Faults that don't prevent pods from being attached, one sentence each.</summary>
     private ImmutableArray<string> Conditions()
     {
         var conditions = ImmutableArray.CreateBuilder<string>();
@@ -155,7 +155,7 @@ public sealed class ClusterLink(
         return conditions.ToImmutable();
     }
 
-    /// <summary>Waits until the store can be opened. Meanwhile the node works with what its journal knows.</summary>
+    /// <summary>Waits until the store can be opened. Meanwhile the node works with the state in its journal.</summary>
     private async Task<IClusterStore> OpenAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -175,10 +175,10 @@ public sealed class ClusterLink(
     }
 }
 
-/// <summary>What the cluster needs of the machine.</summary>
+/// <summary>The host functions that the cluster code needs.</summary>
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
 /// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
-/// <param name="ConfirmBoot">Notes that the store has confirmed this node's blocks since the machine booted.</param>
+/// <param name="ConfirmBoot">Records that the store has confirmed this node's blocks since the machine booted.</param>
 public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
@@ -188,28 +188,28 @@ public sealed record NodeInCluster(
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>
 /// <param name="LastContact">The last successful exchange with the store.</param>
-/// <param name="Singleton">The node that runs the cluster's singletons, as last heard.</param>
-/// <param name="IsSingleton">Whether this node certainly runs them.</param>
+/// <param name="Singleton">The node that runs the cluster's singletons, as last reported.</param>
+/// <param name="IsSingleton">Whether this node is certain to run them.</param>
 /// <param name="Stalls">Why this version can't read some streams further.</param>
-/// <param name="Conditions">Other faults that keep no pod from being attached.</param>
+/// <param name="Conditions">Other faults that don't prevent pods from being attached.</param>
 public sealed record ClusterStatus(
     string Store, bool Reachable, DateTimeOffset? LastContact, NodeName? Singleton, bool IsSingleton, ImmutableArray<MemberView> Members,
     ImmutableArray<ClusterCidrUse> ClusterCidrs, ImmutableArray<string> Stalls, ImmutableArray<string> Conditions)
 {
-    /// <summary>The virtual networks, in the order of their names.</summary>
+    /// <summary>The virtual networks, sorted by name.</summary>
     public ImmutableArray<VirtualNetworks.Network> Networks { get; init; } = [];
 
     public UpgradeStatus? Upgrade { get; init; }
 }
 
-/// <summary>How far the cluster's upgrade to this agent's release is.</summary>
-/// <param name="Format">The level of the forms that are written (<see cref="FormatLevel"/>).</param>
-/// <param name="IsFinal">Whether earlier releases can't take part any more.</param>
-/// <param name="Lagging">The nodes that keep it from becoming final, each with the reason.</param>
-/// <param name="FinalAfter">How long all nodes must have run the release for that; null: only an operator makes it final.</param>
-/// <param name="FinalAt">When that is, if no node lags.</param>
+/// <summary>The progress of the cluster's upgrade to this agent's release.</summary>
+/// <param name="Format">The format level that is written (<see cref="FormatLevel"/>).</param>
+/// <param name="IsFinal">Whether earlier releases can no longer join.</param>
+/// <param name="Lagging">The nodes that block finalization, each with the reason.</param>
+/// <param name="FinalAfter">How long all nodes must have run the release before automatic finalization; null if only an operator finalizes.</param>
+/// <param name="FinalAt">The time of automatic finalization, if no node lags.</param>
 public sealed record UpgradeStatus(int Format, bool IsFinal, ImmutableArray<string> Lagging, TimeSpan? FinalAfter, DateTimeOffset? FinalAt)
 {
-    /// <summary>No member has ever been of a release with an earlier format.</summary>
+    /// <summary>Whether no member has ever run a release with an earlier format.</summary>
     public bool IsNewCluster { get; init; }
 }

@@ -7,8 +7,8 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>The virtual networks, for operators and for this node's own pods.</summary>
 /// <remarks>
-/// The operations that the node uses itself answer with <see cref="VirtualNetworks.Reply"/>, and may be repeated. Unavailable means that the cluster
-/// store does not answer, and that the operation may have happened.
+/// The operations that the node uses itself answer with <see cref="VirtualNetworks.Reply"/>, and may be repeated. Unavailable means that the cluster store does
+/// not answer, and that the operation may have taken effect.
 /// </remarks>
 public sealed partial class ClusterOperations
 {
@@ -36,7 +36,7 @@ public sealed partial class ClusterOperations
     public Task<AskResult> TakeBlocksAsync(NetworkName network, bool isDoubtful, CancellationToken cancellationToken) =>
         AskNetworksAsync(new VirtualNetworks.Command.TakeBlocks(network, Self, isDoubtful), cancellationToken);
 
-    /// <summary>Returns this node's blocks. Call it only once a synced event in this node's journal says that they are no longer used here.</summary>
+    /// <summary>Returns this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
     public Task<AskResult> ReturnBlocksAsync(NetworkName network, string reason, CancellationToken cancellationToken) =>
         AskNetworksAsync(new VirtualNetworks.Command.ReturnBlocks(network, Self, reason), cancellationToken);
 

@@ -5,10 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Asks the cluster's entities for what an operator or this node wants.</summary>
+/// <summary>Sends the commands of operators and of this node to the cluster's entities.</summary>
 /// <remarks>
-/// It takes no lease: compare-and-set protects its actors and those of the singletons' holder from each other. The holder watches these streams and
-/// does what follows from a command.
+/// It takes no lease: compare-and-set protects its actors and the leader's from each other. The leader watches these streams and carries out the follow-up work
+/// of a command.
 /// </remarks>
 /// <param name="access">The store, and this node's own actors for the cluster's entities; null before the node has joined.</param>
 public sealed partial class ClusterOperations(
@@ -52,7 +52,7 @@ public sealed partial class ClusterOperations(
         if (answer is not AskResult.Replied { Reply: Membership.Reply.Removed removed })
             return NotDone(answer);
         answer = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {By}"), cancellationToken);
-        // The removal stands. The singletons' holder frees what the removed nodes still hold.
+        // The removal stays in effect. The leader frees the blocks that the removed nodes still hold.
         if (answer is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
             return NotDone(answer);
         var networks = await entities.Of(VirtualNetworks.Stream).AskAsync(
@@ -83,10 +83,10 @@ public sealed partial class ClusterOperations(
     }
 
     /// <summary>
-    /// Reads the newest members before a decision on another stream, because they limit which events may be written there. A follower may lag behind a
-    /// member that has joined.
+    /// Refreshes the membership before a decision on another stream, because the members limit which events may be written there. A follower may not have seen
+    /// a new member yet.
     /// </summary>
-    /// <returns>Why they can't be read, or null. A node whose version can't read them further goes by those that it knows.</returns>
+    /// <returns>Why the membership can't be read, or null. A node whose version can't read further uses the members that it knows.</returns>
     private static async Task<AskResult?> ReadMembersAsync(ClusterEntities entities, CancellationToken cancellationToken) =>
         await entities.Membership.RefreshAsync(cancellationToken) is AskResult.Unavailable { NeedsNewerVersion: false } fault ? fault : null;
 

@@ -5,15 +5,15 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>The cluster operations that this agent offers to operators. Called on the event loop.</summary>
-/// <remarks>Each may be repeated: a repeat finishes what an earlier call left half done.</remarks>
+/// <remarks>Each operation is idempotent: a retry completes an earlier call that was interrupted.</remarks>
 public interface IClusterOperations
 {
     Task<OperationOutcome> DrainAsync(NodeName node, bool isDrained, CancellationToken cancellationToken);
 
-    /// <param name="uid">Removes only the node with this uid; null removes all that had the name.</param>
+    /// <param name="uid">Removes only the node with this uid; null removes all nodes that had the name.</param>
     Task<OperationOutcome> RemoveAsync(NodeName node, string? uid, bool isForced, CancellationToken cancellationToken);
 
-    /// <summary>Ends the time in which agents can go back to the last release.</summary>
+    /// <summary>Finalizes the upgrade. After that, agents can't be rolled back to the previous release.</summary>
     Task<OperationOutcome> FinalizeUpgradeAsync(CancellationToken cancellationToken);
 
     Task<OperationOutcome> AddCidrAsync(ClusterCidr range, CancellationToken cancellationToken);
@@ -37,6 +37,6 @@ public abstract record OperationOutcome
     /// <summary>Nothing has changed.</summary>
     public sealed record Refused(RejectionCode Code, string Message) : OperationOutcome;
 
-    /// <summary>The operation may have happened: ask again.</summary>
+    /// <summary>The operation may have taken effect. Retry it.</summary>
     public sealed record Unavailable(string Reason) : OperationOutcome;
 }

@@ -2,16 +2,16 @@ using Fabric.Cluster;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>What a node's part in the cluster needs of Kubernetes.</summary>
+/// <summary>The Kubernetes functions that a node needs to participate in the cluster.</summary>
 public interface IKubernetesPart
 {
     /// <summary>Why the API does not answer, or null.</summary>
     string? Fault { get; }
 
-    /// <summary>The uid of this node's Node object; waits until there is one, or until the API turns out not to answer.</summary>
+    /// <summary>The uid of this node's Node object. Waits until the object exists or the API turns out to be unreachable.</summary>
     /// <returns>Null if the API does not answer.</returns>
     Task<string?> ObjectUidAsync(CancellationToken cancellationToken);
 
-    /// <summary>A follower of all Node objects, for one term of the singletons.</summary>
+    /// <summary>A follower of all Node objects, for one term as leader.</summary>
     INodeObjects FollowNodes();
 }

@@ -4,7 +4,7 @@ using Fabric.Datapath;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Allows in this node's journal what the cluster's upgrade has made final. From then on agents of earlier releases refuse the journal.</summary>
+/// <summary>Raises this node's journal to the format level that the cluster has finalized. Agents of earlier releases then refuse the journal.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class JournalLevel(INodeJournal journal, TimeProvider time, AgentLog log)
 {
@@ -21,7 +21,7 @@ public sealed class JournalLevel(INodeJournal journal, TimeProvider time, AgentL
         _changed.Raise();
     }
 
-    /// <summary>Writes it down, until cancelled. A disk that does not take it is asked again.</summary>
+    /// <summary>Writes each new level to the journal until cancelled, and retries failed writes.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)

@@ -4,8 +4,8 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Follows the cluster's membership, and tells this node's parts what it says of this node.</summary>
-/// <remarks>All of its events are copied, so each node can tell what became of a member, also without the store.</remarks>
+/// <summary>Follows the cluster's membership, and passes this node's status on to its parts.</summary>
+/// <remarks>All membership events are copied, so each node can show a member's history even without the store.</remarks>
 public sealed class MembershipFollower(NodeParameters node, MembershipStatus standing, NodePart part, JournalLevel level)
     : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), FollowedStreams.Membership)
 {

@@ -7,8 +7,8 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>This node's standing in the cluster: member, removed or drained. The node's journal keeps it, so it is known without the store.</summary>
-/// <remarks>Lives on the event loop. It also knows what could not be journalled yet.</remarks>
+/// <summary>This node's status in the cluster: member, removed or drained. The node's journal keeps it, so it is known without the store.</summary>
+/// <remarks>Lives on the event loop. It also reflects changes that could not be journalled yet.</remarks>
 public sealed class MembershipStatus(NodeParameters node, IEntityHost host, NodeFold fold, TimeProvider time)
 {
     private bool? _isRemoved;

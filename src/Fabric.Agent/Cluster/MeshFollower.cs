@@ -16,7 +16,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromSeconds(2);
 
-    // What each peer's tunnel was told last; null: to close. The fold learns of it some events later.
+    // The last command sent to each peer's tunnel; null means close. The fold sees the result some events later.
     private readonly Dictionary<NodeName, MeshEvent.VtepJoined?> _told = [];
 
     /// <summary>The virtual network; null for the default one.</summary>
@@ -28,8 +28,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     public string? Mismatch { get; private set; }
 
     /// <summary>
-    /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a pass of the reconciler. The
-    /// journal gets the tunnels some events after the mesh was read.
+    /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
+    /// tunnels some events after the mesh was read.
     /// </summary>
     public bool IsCarriedOut => State is { } state && IsDone(state);
 
@@ -37,8 +37,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
         TaskGroup.RunAsync(term => [base.RunAsync(context, term), LookAgainAsync(context.Time, term)], cancellationToken);
 
     /// <summary>
-    /// Repeats commands to tunnels that had no effect. They are sent without waiting for an answer: the journal may have refused the event, or the
-    /// fold may not have known yet of a tunnel that had to be closed. The mesh's next event may be far away.
+    /// Repeats tunnel commands that had no effect. Commands are sent without waiting for a reply: the journal may have refused the event, or the fold may not
+    /// yet have seen a tunnel that had to be closed. The next mesh event may not come for a long time.
     /// </summary>
     private async Task LookAgainAsync(TimeProvider time, CancellationToken cancellationToken)
     {
@@ -81,10 +81,10 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     }
 
     /// <summary>
-    /// Tells the tunnels that have changed since they were told last. The first time, that is each one, because a tunnel that awakes resolves its
-    /// neighbours, which a booted machine does not know.
+    /// Sends commands to the tunnels that have changed since their last command. The first call covers all tunnels, because an activated tunnel resolves its
+    /// neighbours, which are unknown after a reboot.
     /// </summary>
-    /// <param name="isRepeat">Whether to tell those again that have not done it.</param>
+    /// <param name="isRepeat">Whether to resend commands that have not taken effect.</param>
     private void Tell(VtepMesh.State state, bool isRepeat)
     {
         var open = Open();
@@ -118,7 +118,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
         ? OfMembers(fold.State.Tunnels)
         : fold.State.NetworkTunnels.Values.Where(t => t.Network == joined.Network).ToImmutableSortedDictionary(t => t.Peer, t => t);
 
-    /// <summary>Without the peers that never were in the mesh. One that joins it gets its tunnel from here.</summary>
+    /// <summary>Excludes peers that were never in the mesh. A peer that joins the mesh gets its tunnel from this follower.</summary>
     private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> OfMembers(
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));
@@ -129,7 +129,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     private void Compare(MeshEvent.MeshOpened? opened)
     {
         var options = node.Options;
-        // A virtual network has its VNI from the cluster, and the rest as the default one has it.
+        // A virtual network gets its VNI from the cluster, and shares the other settings with the default network.
         var mismatch = opened is null || joined is not null
             || (opened.Vni, opened.Overlay, opened.OverlayPort) == (options.Vni, options.Overlay, options.OverlayPort)
             ? null

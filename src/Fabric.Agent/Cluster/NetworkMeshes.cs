@@ -9,7 +9,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>
-/// Follows the mesh of each virtual network that this node is in. If one of them is routed, it follows those of all other routed networks too.
+/// Follows the mesh of each virtual network that this node is in. If one of them is routed, it follows the meshes of all other routed networks too.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFold fold, NetworksFollower known, FollowContext context)
@@ -26,7 +26,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
     public bool AreCarriedOut => (known.State is not null || !fold.State.Networks.Values.Any(n => n.IsRouted))
         && Wanted().Keys.All(id => _running.TryGetValue(id, out var running) && running.Follower.IsCarriedOut);
 
-    /// <summary>The networks that the cluster's router joins with those that the node is in; none while it is in no routed one.</summary>
+    /// <summary>The other networks that the cluster's router connects to this node's networks; none if the node is in no routed network.</summary>
     public static IEnumerable<VirtualNetworks.Network> RoutedTo(NodeState state, VirtualNetworks.State known) =>
         state.Networks.Values.Any(n => n.IsRouted) ? known.Networks.Values.Where(n => n.IsRouted && !state.Networks.ContainsKey(n.Name)) : [];
 
@@ -54,7 +54,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         }
     }
 
-    // State is immutable, so the same object is the same content.
+    // State is immutable, so the same object means the same content.
     private void OnFolded()
     {
         if (ReferenceEquals(_seen, fold.State.Networks))
@@ -104,7 +104,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            // A cancelled follower ends like this.
+            // This is how a cancelled follower ends.
         }
         catch (Exception e)
         {

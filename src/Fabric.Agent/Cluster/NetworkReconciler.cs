@@ -10,13 +10,13 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>
-/// Joins a virtual network when its first pod comes, and leaves it some time after its last pod has gone. It also corrects what the cluster records
-/// as this node's.
+/// Joins a virtual network when its first pod arrives, and leaves it some time after its last pod is gone. It also corrects the cluster's record of this node's
+/// blocks and claims.
 /// </summary>
 /// <remarks>
-/// Lives on the event loop. To join, it writes the cluster's stream, then the journal, then the pools. To leave, it closes the pools, then writes the
-/// journal, synced, then the cluster's stream. So after a crash at any point this node gives no address of a block that another node could have. The
-/// next look returns what the cluster still counts as this node's.
+/// Lives on the event loop. To join, it writes the cluster's stream, then the journal, then the pools. To leave, it closes the pools, then writes the journal,
+/// synced, then the cluster's stream. So after a crash at any point this node assigns no address from a block that another node could own. The next pass
+/// returns any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
     NodeParameters node, NodeFold fold, IEntityHost host, Func<long> lastOrdering, TimeProvider time, AgentLog log)
@@ -36,7 +36,7 @@ public sealed class NetworkReconciler(
     private readonly Dictionary<NetworkName, long> _idleSince = [];
     private readonly Dictionary<NetworkName, int> _uses = [];
 
-    /// <summary>The networks whose blocks no return can reach that this node has sent: the store has answered what came last.</summary>
+    /// <summary>The networks for which no request to return blocks is still in flight: the store has answered this node's latest request.</summary>
     private readonly HashSet<NetworkName> _settled = [];
 
     private readonly Dictionary<NetworkName, TaskCompletionSource> _turns = [];
@@ -44,7 +44,7 @@ public sealed class NetworkReconciler(
     private NetworksFollower? _known;
     private string? _trouble;
 
-    /// <summary>What joins a network with machines outside of the cluster; null: nothing does.</summary>
+    /// <summary>Finds the uplink that connects a network to machines outside the cluster; null if there is none.</summary>
     public Func<Vni, NetworkUplink?>? UplinkOf { get; set; }
 
     /// <summary>Called when the cluster store is reached for the first time. From then on networks can be joined and left.</summary>
@@ -56,11 +56,11 @@ public sealed class NetworkReconciler(
         [.. network.Blocks.Select(b => AddressPool.Id(network.Network.Value, b.IsV6))];
 
     /// <summary>
-    /// Makes the network usable for an attachment, and keeps it so until the use is disposed of. Asks the cluster store only for a
-    /// network that this node is not in, or for an address outside its block.
+    /// Makes the network usable for an attachment, and keeps it so until the use is disposed of. Contacts the cluster store only for a network that this node
+    /// is not in, or for an address outside its block.
     /// </summary>
     /// <param name="pod">The pod behind the request, if it is known.</param>
-    /// <returns>Either the use, or why not: rejected by the cluster's decision, or unavailable.</returns>
+    /// <returns>Either the use, or the failure: rejected by the cluster's decision, or unavailable.</returns>
     public async Task<(Use? Use, AskResult? Failure)> UseAsync(NetworkName network, AttachmentId attachment,
         ImmutableArray<IpAddress> addresses, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
@@ -96,7 +96,7 @@ public sealed class NetworkReconciler(
         }
     }
 
-    /// <summary>Gives up all that this node holds in a network, on disk when it returns.</summary>
+    /// <summary>Releases everything that this node holds in a network. The change is on disk when the call returns.</summary>
     /// <returns>False while an attachment holds an address here.</returns>
     public async Task<bool> LeaveAsync(NetworkName network, string reason)
     {
@@ -104,7 +104,7 @@ public sealed class NetworkReconciler(
             return true;
         if (IsUsed(network))
             return false;
-        // The pool decides: it does not close while an address is held.
+        // The pool decides: it refuses to close while an address is held.
         foreach (var pool in PoolsOf(joined))
         {
             if (!await AskAsync(pool, new AddressPool.Command.Close(reason)))
@@ -118,7 +118,7 @@ public sealed class NetworkReconciler(
     }
 
     /// <summary>
-    /// Waits for the fold, but not for long: when the agent ends, nothing is folded any more. Acknowledged events are in the journal all the same.
+    /// Waits for the fold with a timeout, because nothing is folded once the agent is stopping. Acknowledged events are in the journal anyway.
     /// </summary>
     private async Task WhenFoldedAsync(CancellationToken cancellationToken)
     {
@@ -148,7 +148,7 @@ public sealed class NetworkReconciler(
         }
         foreach (var gone in _idleSince.Keys.Where(n => !fold.State.Networks.ContainsKey(n)).ToList())
             _idleSince.Remove(gone);
-        // The cluster would take back whatever a removed node took. Go on once this node is a member again.
+        // The cluster would reclaim any blocks that a removed node took. Continue once this node is a member again.
         if (fold.State.Removal is not null)
             return;
         foreach (var network in _known?.State?.Networks.Values ?? [])
@@ -156,8 +156,8 @@ public sealed class NetworkReconciler(
     }
 
     /// <summary>
-    /// Compares what the cluster counts as this node's with what is used here. The followed state may be some events old. The command is decided on
-    /// the newest one, and changes nothing if the work is done.
+    /// Compares the blocks and claims that the cluster records for this node with those in use here. The followed state may be some events old. The command is
+    /// decided on the newest state, and changes nothing if the work is already done.
     /// </summary>
     private async Task<bool> MakeTrueAsync(VirtualNetworks.Network network, CancellationToken cancellationToken)
     {
@@ -200,7 +200,7 @@ public sealed class NetworkReconciler(
         fold.State.Ports.TryGetValue(attachment, out var port) && port.IsWanted
         && port.Request?.Virtual is { } v && v.Network == network && v.Claimed.Contains(address);
 
-    /// <returns>Null once the network is usable; else why not.</returns>
+    /// <returns>Null once the network is usable; otherwise the failure.</returns>
     private async Task<AskResult?> TakeAsync(
         NetworkName network, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
@@ -243,7 +243,7 @@ public sealed class NetworkReconciler(
         }
     }
 
-    /// <summary>Runs one piece of work at a time for each network. Otherwise a claim could be released just after an ADD was given it anew.</summary>
+    /// <summary>Runs one piece of work at a time for each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
     private async Task<T> InTurnAsync<T>(NetworkName network, Func<Task<T>> work)
     {
         while (_turns.TryGetValue(network, out var other))
@@ -270,7 +270,7 @@ public sealed class NetworkReconciler(
         }
     }
 
-    /// <summary>Whether a tunnel is needed by pods of other networks: without the store, for as long as the node is in any routed one.</summary>
+    /// <summary>Whether pods of other networks need a tunnel. Without the store, they do as long as the node is in any routed network.</summary>
     private bool IsRoutedTo(TunnelEvent.TunnelOpened tunnel) => tunnel.RoutedVni is { } vni && (_known?.State is { } known
         ? NetworkMeshes.RoutedTo(fold.State, known).Any(n => n.Vni == vni)
         : fold.State.Networks.Values.Any(n => n.IsRouted));
@@ -282,7 +282,7 @@ public sealed class NetworkReconciler(
         return answer is AskResult.Replied;
     }
 
-    /// <summary>Logs a failure once. Each look tries again.</summary>
+    /// <summary>Logs a failure once. Each pass retries.</summary>
     private void Report(AskResult? answer)
     {
         var trouble = answer switch
@@ -296,7 +296,7 @@ public sealed class NetworkReconciler(
         _trouble = trouble;
     }
 
-    /// <summary>An ADD that is under way on a network.</summary>
+    /// <summary>An ADD that is in progress on a network.</summary>
     public sealed class Use(Action end) : IDisposable
     {
         private Action? _end = end;

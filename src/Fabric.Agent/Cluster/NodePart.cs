@@ -8,11 +8,11 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>This node's part in the cluster: its lease, and the singletons while it holds their lease.</summary>
-/// <param name="host">This node's entities. The actors of the cluster's entities live beside them.</param>
+/// <param name="host">This node's entities. The actors of the cluster's entities run in the same host.</param>
 /// <param name="raiseIncarnation">Stores a higher incarnation.</param>
-/// <param name="tryLeave">Called at the end. Gives up what the node holds, and returns whether the node leaves for good.</param>
+/// <param name="tryLeave">Called at shutdown. Tries to release the node's blocks, and returns whether the node leaves permanently.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
-/// <param name="placement">Where the cluster of agents wants the singletons; null without it.</param>
+/// <param name="placement">The Akka cluster's choice of node for the singletons; null without remoting.</param>
 public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,
     Func<Task<bool>> tryLeave, IKubernetesPart? kubernetes, SingletonPlacement? placement, StoreContact contact, TimeProvider time, AgentLog log)
 {
@@ -27,17 +27,17 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     private long _removed;
     private string? _knownObjectUid;
 
-    /// <summary>Whose agents the cluster of agents hears of; null without it.</summary>
+    /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? Heard { get; init; }
 
     public IEnumerable<SingletonControllerFactory> Controllers { get; init; } = [];
 
     public SingletonStatus? Singletons => _singletons?.Status;
 
-    /// <summary>Carry out what this node and its operators ask the cluster for; null before the node has joined.</summary>
+    /// <summary>The entities that execute the cluster commands of this node and its operators; null before the node has joined.</summary>
     public ClusterEntities? Operations { get; private set; }
 
-    /// <summary>Joins, and takes part until cancelled. Then tells the cluster that the agent stops.</summary>
+    /// <summary>Joins the cluster and participates until cancelled. Then notifies the cluster that the agent is stopping.</summary>
     /// <exception cref="AgentException">Another node has this name or uid, or a newer agent of this node has started.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -66,7 +66,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         _lease?.Publish(interfaces);
     }
 
-    /// <summary>Called while the cluster has this node as a member.</summary>
+    /// <summary>Called while this node is a cluster member.</summary>
     /// <param name="objectUid">The uid of the Node object that the membership is based on; null outside Kubernetes.</param>
     public void Belongs(string? objectUid) => _knownObjectUid = objectUid;
 
@@ -130,10 +130,10 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         using var term = new CancellationTokenSource();
         var singletons = _singletons.RunAsync(term.Token);
         var end = await lease.RunAsync(membership);
-        // Say farewell before giving the singletons up, so that their next holder sees it in its first look.
+        // Announce the shutdown before releasing the singletons, so that the next leader sees it in its first pass.
         if (end is NodeLeaseEnd.Stopped && cancellationToken.IsCancellationRequested)
             await FarewellAsync(lease);
-        // Cancel on this loop: what ends here must not continue on another thread.
+        // Cancel on this loop: the cancelled tasks must not continue on another thread.
         term.Cancel();
         await singletons;
         contact.Forget(SingletonLeaseRecord.LeaseName);
@@ -142,8 +142,8 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     }
 
     /// <summary>
-    /// Waits for the Node object. A node that was removed because its object was deleted must not come back before there is a new object. While the
-    /// API does not answer, a member keeps its known uid: the cluster store may be another system, and the object's fate is learned later.
+    /// Waits for the Node object. A node that was removed because its object was deleted must not rejoin before there is a new object. While the API does not
+    /// answer, a member keeps its known uid: the cluster store may be another system, and the object is checked later.
     /// </summary>
     private async Task<string> ObjectUidAsync(IKubernetesPart kubernetes, CancellationToken cancellationToken)
     {

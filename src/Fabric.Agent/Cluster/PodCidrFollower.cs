@@ -6,14 +6,14 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Gives this node its own blocks and the cluster's CIDRs.</summary>
-/// <param name="confirmed">Called after the first adoption, once everything that the store knows of the blocks has been read.</param>
+/// <summary>Passes this node's blocks and the cluster's CIDRs to the reconciler.</summary>
+/// <param name="confirmed">Called after the first adoption, once the stream of blocks has been read to its end.</param>
 public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, AgentLog log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName))
 {
     private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;
 
-    /// <summary>CIDRs of this node's options that the cluster does not have. The cluster's CIDRs hold, so this is only reported, once.</summary>
+    /// <summary>CIDRs in this node's options that the cluster does not have. The cluster's CIDRs take precedence, so this is only reported, once.</summary>
     public ImmutableArray<Cidr> Unused { get; private set; } = [];
 
     // Copy only events about this node's own blocks, and those that concern all nodes. Other nodes' blocks are known from the mesh.

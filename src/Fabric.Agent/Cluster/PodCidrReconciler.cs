@@ -8,9 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>
-/// Keeps this node's blocks of pod addresses: adopts them, withdraws them when the cluster takes them back, and gives them up when the node leaves.
-/// </summary>
+/// <summary>Manages this node's pod CIDRs: adopts them, withdraws them when the cluster reclaims them, and releases them when the node leaves.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class PodCidrReconciler(
     NodeParameters node, NodeFold fold, IEntityHost host, MembershipStatus standing, NetworkReconciler networks, AgentLog log)
@@ -22,7 +20,7 @@ public sealed class PodCidrReconciler(
     private (ImmutableArray<Cidr> Cidrs, CorrelationId Correlation, Causation? Cause)? _adopting;
     private ImmutableArray<Cidr>? _clusterCidrs;
 
-    /// <summary>All pods' addresses. The cluster's word holds; before it is heard, the journal's; at the first start, the options'.</summary>
+    /// <summary>The CIDRs of all pods. They come from the cluster; until it has answered, from the journal; and at the first start, from the options.</summary>
     public ImmutableArray<Cidr> ClusterCidrs
     {
         get => _clusterCidrs ?? fold.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
@@ -30,8 +28,8 @@ public sealed class PodCidrReconciler(
     }
 
     /// <summary>
-    /// Opens the pools with the node's blocks, and configures the bridge with them. A repeat changes nothing. What the journal refuses now is
-    /// repeated once it can be written.
+    /// Opens the pools with the node's blocks, and configures the bridge with them. A repeat changes nothing. Steps that the journal refuses are retried once
+    /// it is writable.
     /// </summary>
     public async Task AdoptAsync(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
     {
@@ -55,7 +53,7 @@ public sealed class PodCidrReconciler(
         }
     }
 
-    /// <summary>Called when the cluster took the blocks back. No pod gets an address of them any more; pods that have one keep it.</summary>
+    /// <summary>Called when the cluster has reclaimed the blocks. New pods get no addresses from them; existing pods keep theirs.</summary>
     public Task WithdrawAsync(string reason, Causation? cause)
     {
         var cidrs = fold.State.PodCidrs;
@@ -68,16 +66,14 @@ public sealed class PodCidrReconciler(
         return Task.CompletedTask;
     }
 
-    /// <summary>
-    /// Whether the agent ends only to begin anew at once. A drained node does not leave the cluster then, because nobody stopped it.
-    /// </summary>
+    /// <summary>Whether the agent is only restarting itself. A drained node then stays in the cluster, because no stop was requested.</summary>
     public bool ComesBack { get; set; }
 
     /// <summary>
-    /// Gives up the blocks of a drained node without attachments. That is on disk before this returns: the cluster frees the blocks then, and this
-    /// node must not use them after a restart.
+    /// Releases the blocks of a drained node without attachments. The release is on disk before this returns: the cluster then frees the blocks, and this node
+    /// must not use them after a restart.
     /// </summary>
-    /// <returns>Whether nothing here uses them any more.</returns>
+    /// <returns>Whether the node no longer uses the blocks.</returns>
     public async Task<bool> TryLeaveAsync()
     {
         if (ComesBack || !standing.IsDrained || !fold.State.Ports.IsEmpty)
@@ -90,7 +86,7 @@ public sealed class PodCidrReconciler(
         }
         foreach (var pool in node.PoolsFor(fold.State.PodCidrs))
         {
-            // The pool decides: an ADD that is under way holds an address, or finds the pool closed.
+            // The pool decides: an ADD in progress either holds an address or finds the pool closed.
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
                     new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var answer)
             {
@@ -102,9 +98,7 @@ public sealed class PodCidrReconciler(
     }
 
     /// <summary>Repeats the part of the last adoption that the journal refused.</summary>
-    /// <remarks>
-    /// The fold decides what is missing. The event of the adopted blocks goes to a record stream, which answers even if it could not write.
-    /// </remarks>
+    /// <remarks>The fold decides what is missing. The event of the adopted blocks goes to a record stream, which replies even if the write failed.</remarks>
     public async Task FinishAdoptionAsync()
     {
         if (_adopting is not { } adopting)

@@ -3,17 +3,17 @@ using Fabric.Datapath;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>When the cluster store last answered this node, and what is wrong if it does not.</summary>
+/// <summary>Tracks when the cluster store last answered this node, and why it is unavailable.</summary>
 /// <remarks>
-/// Each user of the store reports for itself, because the store may allow one to read and not to write. Each reason is logged once until all users
-/// are served again. Lives on the event loop.
+/// Each user of the store reports separately, because the store may allow reads but not writes. Each reason is logged once until all users have recovered.
+/// Lives on the event loop.
 /// </remarks>
 public sealed class StoreContact(TimeProvider time, AgentLog log)
 {
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
     private readonly HashSet<string> _told = new(StringComparer.Ordinal);
 
-    /// <summary>Raised when the store is lost or reached again, and when a user learns something new from it.</summary>
+    /// <summary>Raised when the store is lost or reached again, and when a user receives new data from it.</summary>
     public ChangeSignal Changes { get; } = new();
 
     /// <summary>Why the store can't be used; null while it serves every user.</summary>
@@ -21,10 +21,10 @@ public sealed class StoreContact(TimeProvider time, AgentLog log)
 
     public DateTimeOffset? LastAt { get; private set; }
 
-    /// <summary>Whether the store does not serve a user now.</summary>
+    /// <summary>Whether the store is currently unavailable to a user.</summary>
     public bool IsInterrupted(string user) => _faults.ContainsKey(user);
 
-    /// <param name="user">Whom the store has answered.</param>
+    /// <param name="user">The user that the store has answered.</param>
     public void Reached(string user)
     {
         var isNews = LastAt is null;
@@ -44,7 +44,7 @@ public sealed class StoreContact(TimeProvider time, AgentLog log)
             Changes.Raise();
     }
 
-    /// <param name="fault">Why the store does not serve a user; null if it does.</param>
+    /// <param name="fault">Why the store is unavailable to the user; null if it is available.</param>
     public void Report(string user, string? fault)
     {
         if (fault is null)

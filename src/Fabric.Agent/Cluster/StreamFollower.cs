@@ -23,7 +23,7 @@ public abstract class StreamFollower
 }
 
 /// <inheritdoc/>
-/// <param name="history">How the node's journal stores the stream's states, for questions about the past; null: it does not.</param>
+/// <param name="history">How the node's journal stores the stream's states, for history queries; null if it does not store them.</param>
 public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null) : StreamFollower
     where TState : class
 {
@@ -74,7 +74,7 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
                     break;
                 case FoldStep<TState>.Jumped jumped:
                     SequenceNr = jumped.SequenceNr;
-                    // A snapshot does not tell what led to its state, only that the state was reached by then.
+                    // A snapshot does not show which events caused its state, only that the state was reached by then.
                     _causes.Clear();
                     _newest = new Causation(Id, jumped.SequenceNr);
                     if (State is not null)
@@ -103,7 +103,7 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
     /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreContact.Changes"/> is raised.</summary>
     protected virtual Task ActAsync(TState state) => Task.CompletedTask;
 
-    /// <summary>The last event about a subject; without a subject, the last event that was noted. Null if none was.</summary>
+    /// <summary>The last event about a subject; without a subject, the last event that was recorded. Null if there is none.</summary>
     public Causation? CauseOf(string? subject = null) =>
         subject is not null && _causes.TryGetValue(subject, out var cause) ? cause : _newest;
 
@@ -124,6 +124,6 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
     }
 }
 
-/// <summary>What those who follow the cluster's streams share.</summary>
+/// <summary>The services that all followers of cluster streams share.</summary>
 public sealed record FollowContext(
     IClusterStore Store, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies, StoreContact Contact, TimeProvider Time, AgentLog Log);

@@ -7,9 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>
-/// Keeps a followed stream's state in this node's journal. Copied events alone would not tell what was before the first of them.
-/// </summary>
+/// <summary>Keeps a followed stream's state in this node's journal. Copied events alone would not show the state before the first of them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold fold, TimeProvider time, AgentLog log)
     where TState : class
@@ -32,8 +30,8 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
     }
 
     /// <summary>
-    /// Looks regularly, until cancelled, whether a copy of an event is missing, and then stores the state. The disk may have refused the copy, or
-    /// compaction dropped it, and the next event may be days away.
+    /// Checks periodically, until cancelled, whether the copy of an event is missing, and if so stores the state. The write may have failed or compaction may
+    /// have dropped the copy, and the next event may be days away.
     /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -75,7 +73,7 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
         }
     }
 
-    /// <summary>Whether all copies after the stored state exist. Compaction drops the oldest first, so the first one tells.</summary>
+    /// <summary>Whether all copies after the stored state exist. Compaction drops the oldest first, so checking the first is enough.</summary>
     private async Task<bool> HasCopiesAsync(PersistenceId source, long stored, long last, CancellationToken cancellationToken)
     {
         if (last == stored)

@@ -9,36 +9,36 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Notices that the node's address, or how large a packet fits, is no longer what the agent runs with.</summary>
-/// <param name="options">The options as given. What they name is not replaced by what the machine has now.</param>
-/// <param name="node">What the agent runs with.</param>
+/// <summary>Detects that the node's address or path MTU no longer matches the values that the agent runs with.</summary>
+/// <param name="options">The options as given. Explicitly set values are not replaced by detected ones.</param>
+/// <param name="node">The parameters that the agent runs with.</param>
 internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, TimeProvider time, AgentLog log)
 {
-    /// <summary>Changes come in bursts: a DHCP client takes an address away before it adds the next one.</summary>
+    /// <summary>Changes come in bursts: a DHCP client removes an address before it adds the next one.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
 
-    /// <summary>The kernel does not report a peer that joined, and the way to it may be narrower.</summary>
+    /// <summary>The kernel does not report a new peer, and the path to it may have a smaller MTU.</summary>
     private static readonly TimeSpan AtLeastEvery = TimeSpan.FromSeconds(10);
 
     private readonly AsyncSignal _woken = new();
 
-    /// <summary>Why other nodes can't reach this one, or only with small packets, if beginning anew would not help; else null.</summary>
+    /// <summary>Why other nodes can't reach this one, or only with small packets, if a restart would not help; otherwise null.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>The change because of which the agent must begin anew; null if there was none.</summary>
+    /// <summary>The change that requires a restart of the agent; null if there was none.</summary>
     public string? Change { get; private set; }
 
-    /// <summary>Gives the addresses that the Node object names, of this machine or not; asked on the caller's loop.</summary>
+    /// <summary>Returns the addresses in the Node object, whether local or not. Called on the caller's loop.</summary>
     public Func<ImmutableArray<IpAddress>> Named { get; set; } = () => [];
 
-    /// <summary>The addresses to begin anew with, as the Node object names them; empty: those that are found then.</summary>
+    /// <summary>The addresses from the Node object to use after the restart; if empty, they are detected at the restart.</summary>
     public ImmutableArray<IpAddress> Next { get; private set; } = [];
 
     /// <summary>Called when links, addresses or routes may have changed.</summary>
     public void Wake() => _woken.Set();
 
     /// <summary>Completes once there is a <see cref="Change"/>.</summary>
-    /// <param name="peers">The VTEPs that are known; asked on the caller's loop.</param>
+    /// <param name="peers">Returns the known VTEPs. Called on the caller's loop.</param>
     public async Task RunAsync(Func<ImmutableArray<IpAddress>> peers, CancellationToken cancellationToken)
     {
         while (true)
@@ -72,14 +72,14 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
                 return WithoutAddress(string.Join(", ", gone));
             if (!node.SetsTunnelSource && !peers.IsEmpty && Underlay.NeedsSource(node.Vteps, peers))
                 return ($"packets to other nodes would leave from another address than {string.Join(", ", node.Vteps)}", null);
-            // An address stays as long as the Node object has it, in whichever order that names several.
+            // An address stays in use as long as the Node object lists it, regardless of the order.
             return Next.All(next => node.Vteps.Any(v => v.IsV6 == next.IsV6 && named.Contains(v)))
                 ? WithMtu(Underlay.Mtu(node.Vteps, peers), !peers.IsEmpty)
                 : ($"the Node object names {string.Join(", ", Next)} as this node's address, and not {string.Join(", ", node.Vteps)}", null);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException or AgentException)
         {
-            // An address went between two readings, or the kernel was out of memory: the next look tells.
+            // An address disappeared between two reads, or the kernel was out of memory. The next check decides.
             return (null, Fault);
         }
     }
@@ -96,7 +96,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
 
     private (string? Change, string? Fault) WithMtu(UnderlayMtu mtu, bool hasPeers)
     {
-        // While a cable is unplugged no peer is reached, and the remaining routes say nothing about the way to one.
+        // While a cable is unplugged no peer is reachable, and the remaining routes say nothing about the paths to peers.
         if (hasPeers && !mtu.IsToPeers)
             return (null, null);
         if (options.MtuBytes is { } wanted)

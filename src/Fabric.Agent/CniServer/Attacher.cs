@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and asks the port entity.</summary>
+/// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and calls the port entity.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class Attacher(
     IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,
@@ -35,7 +35,7 @@ internal sealed class Attacher(
                 return (null, CniOutcomes.ErrorOf(failure!, request, request.Configuration.Ips, PortState.Absent, sandbox));
             joined = granted;
         }
-        // Until the attachment is in the journal, nothing else says that the network is needed here.
+        // Until the attachment is in the journal, nothing else marks the network as in use on this node.
         using var use = joined;
         // Machines on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
         if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
@@ -68,7 +68,7 @@ internal sealed class Attacher(
         var answer = await host.AskPortAsync(request, new Port.Command.Attach(wanted));
         if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
         {
-            // The runtime asks again. A success promises that traffic passes, so repair the link first.
+            // This is a repeated ADD. Success promises that traffic passes, so repair the link first.
             if (known.Stage == PortStage.Ready && await check.RepairAsync(attached.State, cancellationToken) is { } failure)
                 return (null, CniErrors.TryAgainLater($"{attachment} is attached, but can't be checked: {failure}", request.Correlation));
             foreach (var step in steps)

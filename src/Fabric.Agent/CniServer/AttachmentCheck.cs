@@ -13,7 +13,7 @@ internal sealed class AttachmentCheck(
 {
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Compares an attachment with kernel and Open vSwitch, after one reconcile pass if something differs.</summary>
+    /// <summary>Compares an attachment with the kernel and Open vSwitch, after one reconcile pass if something differs.</summary>
     public async Task<CniError?> CheckAsync(
         CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
@@ -36,14 +36,14 @@ internal sealed class AttachmentCheck(
             differences.Clear();
             await CompareSwitchAsync(port, differences, cancellationToken);
         }
-        // The link may have been set down a moment ago. What can be repaired is no reason to replace the pod.
+        // The link may have been set down a moment ago. A repairable fault is no reason to replace the pod.
         if (await links.RepairAsync([port], cancellationToken) is { } failure)
             differences.Add($"{port.Request.HostInterface} can't be checked: {failure}");
         if (await gateway.RepairAsync(port, cancellationToken) is { } fault)
             differences.Add($"host ports {string.Join(", ", port.Request.Runtime.HostPorts)} can't be checked: {fault}");
         var seen = await kernel.InspectAsync(attachment, sandbox, cancellationToken);
         LinkComparison.Compare(seen, port, request, differences);
-        // The interface has the MAC of prevResult, but not the recorded one: a later plugin has changed it. Let packets with it pass.
+        // The interface has the MAC of prevResult, but not the recorded one: a later plugin has changed it. Allow packets with the new MAC.
         if (differences.Count == 0 && seen!.Mac != port.Request.Mac)
         {
             await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, seen.Mac));
@@ -60,7 +60,7 @@ internal sealed class AttachmentCheck(
     public async Task<string?> RepairAsync(PortState port, CancellationToken cancellationToken) =>
         await links.RepairAsync([port], cancellationToken) ?? await gateway.RepairAsync(port, cancellationToken);
 
-    /// <summary>Waits for one reconcile pass; false if it does not end in time. What the pass repairs is no reason to replace the pod.</summary>
+    /// <summary>Waits for one reconcile pass; false if it does not end in time. A fault that the pass repairs is no reason to replace the pod.</summary>
     private async Task<bool> PassesAsync(PortState port, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(PassTimeout, time);
@@ -75,7 +75,7 @@ internal sealed class AttachmentCheck(
         }
         catch (SwitchException)
         {
-            // The port could not be opened. The comparison that follows says why.
+            // The port could not be opened. The comparison that follows reports why.
             return true;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -107,7 +107,7 @@ internal sealed class AttachmentCheck(
         }
         catch (SwitchException)
         {
-            // Open vSwitch has just gone away. Report the flows as missing: the pass that follows finds out.
+            // Open vSwitch has just disconnected. Report the flows as missing: the following pass detects the outage.
             return false;
         }
     }

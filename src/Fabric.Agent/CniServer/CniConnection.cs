@@ -8,18 +8,18 @@ using Microsoft.Win32.SafeHandles;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>One connection of the CNI binary: a request, rounds of delegated plugins, a result (docs/reference/cni.md).</summary>
-/// <remarks>Serves one caller at a time. A peer that stalls loses its connection, and delays nobody else.</remarks>
+/// <remarks>Serves one caller at a time. A peer that stalls loses its connection, and does not delay other calls.</remarks>
 public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor, IDisposable
 {
     /// <summary>The binary sends its request at once.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The binary ends a plugin that runs longer than a minute.</summary>
+    /// <summary>The binary kills a plugin that runs longer than a minute.</summary>
     private static readonly TimeSpan ExecTimeout = TimeSpan.FromSeconds(70);
 
     private static readonly TimeSpan SendTimeout = TimeSpan.FromSeconds(5);
 
-    /// <returns>Null if the peer closed the connection without a request, or speaks another version, which it is told.</returns>
+    /// <returns>Null if the peer closed the connection without a request, or uses another protocol version, which is reported to it.</returns>
     /// <exception cref="CniPeerException">The peer broke the protocol or stalled.</exception>
     public async Task<CniCall?> ReceiveCallAsync(CancellationToken cancellationToken)
     {
@@ -99,7 +99,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         descriptor = null;
         try
         {
-            // Whatever works in the namespace from here on, the runtime can unmount it.
+            // From here on the runtime can unmount the namespace, even while the agent is using it.
             var sandbox = NetworkNamespace.FromDescriptor(handle, request.NetNsPath).LeaveMount();
             return new CniCall(request, new LinuxSandbox(sandbox, request.NetNsPath), null);
         }
@@ -149,7 +149,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
 }
 
 /// <summary>A request as received, with the network namespace that came with it.</summary>
-/// <param name="sandboxFault">What is wrong with the namespace's descriptor, as a sentence; null if nothing is.</param>
+/// <param name="sandboxFault">What is wrong with the namespace's descriptor, as a sentence; null if it is valid.</param>
 public sealed class CniCall(CniRequestFrame frame, LinuxSandbox? sandbox, string? sandboxFault) : IDisposable
 {
     private LinuxSandbox? _open = sandbox;
@@ -160,16 +160,16 @@ public sealed class CniCall(CniRequestFrame frame, LinuxSandbox? sandbox, string
 
     public string? SandboxFault { get; } = sandboxFault;
 
-    /// <summary>Lets the namespace go. A repeated call does nothing.</summary>
+    /// <summary>Releases the namespace. A repeated call does nothing.</summary>
     public void Dispose() => Interlocked.Exchange(ref _open, null)?.Dispose();
 }
 
 /// <summary>Runs a delegated plugin on the host, where the runtime is. The CNI binary does that, and returns the result.</summary>
 public interface ICniExecutor
 {
-    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     Task<CniExecResultFrame> ExecuteAsync(CniExecFrame round, CancellationToken cancellationToken);
 }
 
-/// <summary>The CNI binary at the other end went away or broke the protocol.</summary>
+/// <summary>The CNI binary at the other end disconnected or violated the protocol.</summary>
 public sealed class CniPeerException(string message, Exception? inner = null) : Exception(message, inner);

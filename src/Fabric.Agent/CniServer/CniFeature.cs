@@ -8,7 +8,7 @@ namespace Fabric.Agent.CniServer;
 
 internal static class CniFeature
 {
-    /// <summary>The answers to CNI calls. Features add <see cref="IAddStep"/>, <see cref="IInterfacePlugin"/> and <see cref="IChainedPlugin"/>.</summary>
+    /// <summary>Registers the CNI handlers. Features add <see cref="IAddStep"/>, <see cref="IInterfacePlugin"/> and <see cref="IChainedPlugin"/>.</summary>
     public static IServiceCollection AddCni(this IServiceCollection services) => services
         .AddSingleton<CniService>().AddSingleton<PodInterfaces>().AddSingleton<GarbageCollector>().AddSingleton<PendingAdds>()
         .AddSingleton<Detacher>().AddSingleton<DetachWithoutJournal>()

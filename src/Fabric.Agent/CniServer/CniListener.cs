@@ -9,17 +9,17 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Accepts the CNI binary's connections: from root only, and at most 256 calls at once. A slow peer delays nobody.</summary>
+/// <summary>Accepts the CNI binary's connections: from root only, and at most 256 calls at once. A slow peer does not delay others.</summary>
 /// <param name="loop">Where <paramref name="handle"/> runs.</param>
 /// <param name="handle">Answers one call; called on the loop.</param>
 public sealed class CniListener(
     Socket listener, EventLoopCalls loop, CniHandler handle, Func<CorrelationId> newCorrelation, TimeProvider time,
     ICniObserver observer)
 {
-    /// <summary>Calls in flight; one more is answered with error 11 at once.</summary>
+    /// <summary>The limit for calls in flight. Any further call fails at once with error 11.</summary>
     public const int MaxInFlight = 256;
 
-    /// <summary>Receives the outcomes of pods' calls; null where nobody needs them.</summary>
+    /// <summary>Receives the outcomes of pods' calls; null if they are not needed.</summary>
     public IPodCallObserver? Pods { get; init; }
 
     /// <summary>The readers for other plugins' configurations.</summary>
@@ -27,7 +27,7 @@ public sealed class CniListener(
 
     private readonly SemaphoreSlim _slots = new(MaxInFlight, MaxInFlight);
 
-    /// <summary>Accepts until cancelled; then the socket is closed, and calls under way end with their connections.</summary>
+    /// <summary>Accepts until cancelled; then the socket is closed, and calls in progress end with their connections.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
@@ -83,7 +83,7 @@ public sealed class CniListener(
         }
         catch (OperationCanceledException)
         {
-            // The agent stops; the binary sees the connection close and answers "try again later".
+            // The agent is stopping; the binary sees the connection close and answers "try again later".
         }
         catch (Exception e)
         {
@@ -107,7 +107,7 @@ public sealed class CniListener(
             : RefusalOf(call, request!, hasSlot) is { } refusal
                 ? CniReply.Failed(refusal, request!.Configuration.CniVersion)
                 : await HandleAsync(connection, call, request!, cancellationToken);
-        // A runtime that has its answer deletes the namespace, and nothing may hold that any more.
+        // The runtime deletes the namespace once it has the reply, so the agent must release the namespace first.
         call.Dispose();
         await connection.SendAsync(reply, cancellationToken);
         var (code, message) = CniErrorPeek.Of(reply);
@@ -137,7 +137,7 @@ public sealed class CniListener(
     {
         try
         {
-            // A DEL with the host's own namespace goes on without a namespace, so that the host's interfaces are not touched.
+            // A DEL with the host's own namespace continues without a namespace, so that the host's interfaces are not touched.
             var sandbox = call.Sandbox is { Namespace.IsOwn: true } ? null : call.Sandbox;
             return await loop(() => handle(request, sandbox, connection, cancellationToken));
         }
@@ -156,7 +156,7 @@ public delegate Task<CniResultFrame> CniHandler(
 /// <summary>Runs a call on the event loop and completes off it.</summary>
 public delegate Task<CniResultFrame> EventLoopCalls(Func<Task<CniResultFrame>> call);
 
-/// <summary>Receives what an operator should see of CNI calls. Any thread; must not block or throw.</summary>
+/// <summary>Receives the CNI call events that an operator should see. Any thread; must not block or throw.</summary>
 public interface ICniObserver
 {
     void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed);
@@ -174,7 +174,7 @@ public interface IPodCallObserver
     void Answered(PodCall call);
 }
 
-/// <param name="Container">As the runtime gave it, not checked.</param>
+/// <param name="Container">As passed by the runtime, not validated.</param>
 /// <param name="Code">The CNI error code; 0 for success.</param>
 public sealed record PodCall(bool IsAdd, PodRef Pod, string Container, int Code, string Message, CorrelationId Correlation);
 

@@ -11,7 +11,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>Translates an attachment's state or refusal into the result or error of an ADD.</summary>
 public static class CniOutcomes
 {
-    /// <summary>Refuses an MTU with which the pod can't have the addresses that it is to get.</summary>
+    /// <summary>Rejects an MTU that is too small for the pod's addresses.</summary>
     public static CniError? MtuFault(PortEvent.AttachmentRequested wanted, CniRequest request) =>
         wanted.MtuBytes < PodLinkRequest.LeastIpv6MtuBytes
             && (wanted.Pools.Any(p => Port.IsPoolOf(p, IpAddress.V6(0))) || wanted.DelegatedAddresses.Any(a => a.Address.IsV6))
@@ -77,11 +77,11 @@ public static class CniOutcomes
             RejectionCode.Sandbox => CniErrors.HostNamespace(sandbox.Ref.Path, correlation),
             RejectionCode.Kernel => CniErrors.InputOutput($"attaching {attachment}", reason.Message, correlation),
             RejectionCode.Internal => CniErrors.Unclassified(reason.Message, correlation),
-            // These conditions pass by themselves, or an operator ends them.
+            // These conditions are temporary, or an operator resolves them.
             RejectionCode.Detaching or RejectionCode.DetachedMeanwhile or RejectionCode.Timeout or RejectionCode.AgentRestarted
                 or RejectionCode.Unavailable or RejectionCode.OvsAway or RejectionCode.AddressesHeld or RejectionCode.PoolClosed
                 or RejectionCode.OfPortHeld or RejectionCode.NotConfigured or RejectionCode.NetworkMadeAnew or RejectionCode.ZonesExhausted
-                // No attachment meets these: they answer operators and the cluster's singletons.
+                // These never occur for an attachment: they are replies to operators and to the cluster's singletons.
                 or RejectionCode.UnknownNode or RejectionCode.NodeUp or RejectionCode.UpgradePending
                 or RejectionCode.ClusterCidrInvalid or RejectionCode.PodCidrsExhausted
                 or RejectionCode.AssignmentsOutdated or RejectionCode.SourceFixed or RejectionCode.SourceUnknown or RejectionCode.MeshNotOpen

@@ -12,7 +12,7 @@ internal sealed class CniService(
     IEnumerable<IChainedPlugin> chained, IEnumerable<IAddStep> steps, PodInterfaces interfaces, GarbageCollector garbage, Sandboxes sandboxes)
 {
     /// <param name="sandbox">The namespace that came with the request, or null; the caller disposes it.</param>
-    /// <exception cref="CniPeerException">The binary went away while a delegated plugin was to run.</exception>
+    /// <exception cref="CniPeerException">The binary disconnected when it had to run a delegated plugin.</exception>
     public async Task<CniResultFrame> HandleAsync(
         CniRequest request, Sandbox? sandbox, ICniExecutor executor, CancellationToken cancellationToken)
     {
@@ -44,12 +44,12 @@ internal sealed class CniService(
     }
 }
 
-/// <summary>What the CNI service needs to know of the node.</summary>
+/// <summary>The node settings that the CNI service needs.</summary>
 /// <param name="MtuBytes">The tunnels' MTU; a configuration may ask for less.</param>
 /// <param name="Network">The default network's name in persistence ids.</param>
 /// <param name="PodCidrs">This node's blocks of the default network.</param>
 /// <param name="AlwaysReached">
-/// What pods reach by the default network even if their default route leads elsewhere: other pods, Services and this node.
+/// The destinations that pods reach over the default network even if their default route uses another interface: other pods, Services and this node.
 /// </param>
 public sealed record CniSettings(string Bridge, string Network, int MtuBytes, string BootId, ImmutableArray<PersistenceId> Pools,
     ImmutableArray<Cidr> PodCidrs, ImmutableArray<Cidr> AlwaysReached)

@@ -8,8 +8,8 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>
-/// Addresses that an IPAM plugin gives. The fabric carries only addresses of this node's blocks, and Fabric gives out the same addresses itself. So
-/// each is claimed from its pool, like an address that the configuration asks for.
+/// Addresses that an IPAM plugin assigns. The fabric carries only addresses from this node's blocks, which Fabric also allocates itself. So each address is
+/// claimed from its pool, like an address that the configuration requests.
 /// </summary>
 internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<CniSettings> settings, TimeProvider time)
 {
@@ -18,7 +18,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<C
 
     private static readonly AddressPool s_poolRules = new();
 
-    /// <summary>Asks the plugin until its addresses are free, and returns the others to it.</summary>
+    /// <summary>Calls the plugin until it offers free addresses, and releases the rejected offers.</summary>
     public async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
         PortEvent.AttachmentRequested wanted, CniRequest request, IpamRounds ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
     {
@@ -41,7 +41,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<C
     private PortEvent.AttachmentRequested Leased(
         PortEvent.AttachmentRequested wanted, ImmutableArray<AddressPrefix> addresses, ImmutableArray<PodRoute> routes, IpamResult result)
     {
-        // A pool lends one address to an attachment; a plugin's further ones of the same family are only compared with those in use.
+        // A pool allocates one address per attachment. A plugin's additional addresses of the same family are only checked against those in use.
         ImmutableArray<IpAddress> claimed = [.. addresses.Select(a => a.Address).DistinctBy(a => a.IsV6)];
         return wanted with
         {
@@ -53,7 +53,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<C
         };
     }
 
-    /// <summary>Why one of the addresses can't be the attachment's, by the pools' own rules; null if all can.</summary>
+    /// <summary>Why one of the addresses can't be assigned to the attachment under the pools' rules; null if all can.</summary>
     private (IpAddress Address, string Why, bool IsTaken)? FaultOf(ImmutableArray<AddressPrefix> addresses, PortEvent.AttachmentRequested wanted)
     {
         foreach (var address in addresses.Select(a => a.Address))

@@ -9,10 +9,10 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>
-/// Detaches while the journal can't be written. Flows, port and interface are removed at once, address and ofport stay held, and the detachment is
-/// journalled as soon as the disk answers again.
+/// Detaches while the journal can't be written. Flows, port and interface are removed at once, address and ofport stay held, and the detachment is journalled
+/// as soon as the disk is writable again.
 /// </summary>
-/// <remarks>Lives on the event loop. What is pending is lost with the agent; the runtime's next DEL or GC finds it again.</remarks>
+/// <remarks>Lives on the event loop. Pending detachments are lost when the agent stops; the runtime's next DEL or GC repeats them.</remarks>
 public sealed class DetachWithoutJournal(
     NodeFold fold, Reconciler reconciler, IKernel kernel, Sandboxes sandboxes, IEntityHost host, JournalHealth journal, TimeProvider time, AgentLog log)
 {
@@ -25,10 +25,10 @@ public sealed class DetachWithoutJournal(
     private readonly SortedDictionary<AttachmentId, CorrelationId> _pending = [];
     private readonly AsyncSignal _isWritable = new();
 
-    /// <summary>Whether the journal is known not to be writable now.</summary>
+    /// <summary>Whether the journal is currently known to be unwritable.</summary>
     public bool IsNeeded => journal.Fault is not null;
 
-    /// <summary>Whether the attachment was detached, and the journal does not know it yet.</summary>
+    /// <summary>Whether the attachment was detached but that is not journalled yet.</summary>
     public bool IsPending(AttachmentId attachment) => _pending.ContainsKey(attachment);
 
     /// <exception cref="KernelException">The interface could not be removed.</exception>

@@ -21,7 +21,7 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
         var isRemoved = answer is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
         if (isRemoved && !withoutJournal.IsNeeded)
         {
-            // The journal can be written again, so answer only once it has this detachment.
+            // The journal can be written again, so answer only once this detachment is journalled.
             answer = await DetachAsync(request, "CNI DEL");
             isRemoved = false;
         }
@@ -31,13 +31,13 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
     }
 
     /// <summary>
-    /// Asks for a detachment and waits for its end, but not for an Open vSwitch that is away. The runtime is answered now and will repeat its DEL;
-    /// the journalled detachment goes on when Open vSwitch is back.
+    /// Requests a detachment and waits for it to finish, unless Open vSwitch is down. In that case the runtime gets its reply now and will repeat its DEL; the
+    /// journalled detachment continues when Open vSwitch is back.
     /// </summary>
     public async Task<AskResult> DetachAsync(CniRequest request, string reason)
     {
         var command = new Port.Command.Detach(request.Attachment!.Value, reason);
-        // Ask even while Open vSwitch is away: an attachment that does not exist can be answered without it.
+        // Send the command even while Open vSwitch is down: a DEL of an attachment that does not exist succeeds without it.
         if (!reconciler.IsInStep)
             return Named(await host.AskPortAsync(request, command, OvsOutageTimeout.Within));
         var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,7 +12,7 @@ internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInte
     {
         var valid = request.ValidAttachments.ToHashSet();
         var network = request.Configuration.Network;
-        // An ADD under way is not in the runtime's list yet.
+        // An ADD in progress is not in the runtime's list yet.
         var stale = fold.State.Ports
             .Where(p => p.Value.Request!.Network == network && !valid.Contains(p.Key) && !valid.Contains(PodInterfaces.FirstOf(p.Value.Request))
                 && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.FirstOf(p.Value.Request)))

@@ -6,10 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Gives each port of the node to one pod at most.</summary>
+/// <summary>Assigns each host port to at most one pod.</summary>
 /// <remarks>
-/// Lives on the event loop. The node's state says who has a port; a claim covers the time until an attachment is in it. A pod that is being detached has
-/// none any more, because its rules go before anything else.
+/// Lives on the event loop. The node's state records which pod owns a port; a claim covers the time until the attachment is in that state. A pod that is being
+/// detached owns no ports, because its rules are removed first.
 /// </remarks>
 internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
 {

@@ -5,7 +5,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>A feature's part in every ADD. Steps run in the order of their registration, on the event loop.</summary>
 public interface IAddStep
 {
-    /// <summary>Adds what the feature knows about the pod to the runtime's request. Runs first, once for each call.</summary>
+    /// <summary>Adds the feature's data about the pod to the runtime's request. Runs first, once for each call.</summary>
     ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) => new(request);
 
     /// <summary>Runs for each interface, before its IPAM plugin runs and before its attachment is journalled. An error refuses the ADD.</summary>

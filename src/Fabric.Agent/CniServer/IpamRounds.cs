@@ -11,12 +11,12 @@ public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
     private uint _rounds;
 
     /// <summary>Forwards the call to the plugin.</summary>
-    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public async Task<IpamOutcome> ForwardAsync(CancellationToken cancellationToken) =>
         await RunAsync(DelegatedIpam.Run(request, ++_rounds), cancellationToken);
 
     /// <summary>Forwards an ADD. If a DEL came while the plugin ran, the addresses are returned to it at once.</summary>
-    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public async Task<(IpamResult? Result, CniError? Error)> LeaseAsync(PendingAdds.Turn turn, CancellationToken cancellationToken)
     {
         var outcome = await ForwardAsync(cancellationToken);
@@ -28,18 +28,18 @@ public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
         return (null, CniErrors.TryAgainLater($"{request.Attachment} was detached while being attached", request.Correlation));
     }
 
-    /// <summary>Forwards a call that gives no addresses; null for success.</summary>
-    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    /// <summary>Forwards a call that returns no addresses; null for success.</summary>
+    /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public async Task<CniError?> ForwardPlainAsync(CancellationToken cancellationToken) =>
         await ForwardAsync(cancellationToken) is IpamOutcome.Failed failed ? failed.Error : null;
 
-    /// <summary>Returns to the plugin what it gave for this ADD.</summary>
-    /// <exception cref="CniPeerException">The binary has gone away.</exception>
+    /// <summary>Releases the addresses that the plugin assigned for this ADD.</summary>
+    /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public Task UndoAsync(CancellationToken cancellationToken) =>
         RunAsync(DelegatedIpam.Undo(request, ++_rounds), cancellationToken);
 
-    /// <summary>The addresses and routes that a port is to have.</summary>
-    /// <param name="needsDefaultRoute">Whether the gateway of each family gets the default route if the plugin gave none.</param>
+    /// <summary>The addresses and routes that a port should have.</summary>
+    /// <param name="needsDefaultRoute">Whether the gateway of each family gets the default route if the plugin returned none.</param>
     public static (ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes) Shape(IpamResult result, bool needsDefaultRoute = false)
     {
         var routes = result.Routes.Select(r => new PodRoute(r.Destination, r.Gateway

@@ -16,14 +16,14 @@ public static class LinkComparison
         var wanted = port.Request!;
         var previous = request.Configuration.PrevResult!;
         var mine = port.Addresses.Select(a => a.Address).ToHashSet();
-        // The routes of the list's other plugins are theirs to check.
+        // The other plugins in the list check their own routes.
         var own = CniOutcomes.RoutesOf(port).ToHashSet();
         Compare(seen, wanted.Attachment.IfName, MacOf(previous, wanted.Attachment.IfName) ?? wanted.Mac,
             previous.Ips.Where(i => mine.Contains(i.Address.Address)).Select(i => i.Address).Concat(port.Addresses).Distinct(),
             previous.Routes.Where(r => own.Contains(new PodRoute(r.Destination, r.Gateway))), differences);
     }
 
-    /// <summary>Compares a pod's interface with prevResult alone, because another program has made it.</summary>
+    /// <summary>Compares a pod's interface with prevResult alone, because another program created the interface.</summary>
     public static void Compare(PodLinkSeen? seen, CniRequest request, List<string> differences)
     {
         var previous = request.Configuration.PrevResult!;

@@ -10,7 +10,7 @@ public sealed class PendingAdds
 
     public bool IsUnderWay(AttachmentId attachment) => _turns.ContainsKey(attachment);
 
-    /// <summary>Waits until no other ADD of the attachment is under way, then takes its place until disposed.</summary>
+    /// <summary>Waits until no other ADD of the attachment is in progress, then blocks other ADDs until the result is disposed.</summary>
     public async Task<Turn> TakeAsync(AttachmentId attachment, CancellationToken cancellationToken)
     {
         while (_turns.TryGetValue(attachment, out var other))
@@ -18,7 +18,7 @@ public sealed class PendingAdds
         return _turns[attachment] = new Turn(() => _turns.Remove(attachment));
     }
 
-    /// <summary>Called when a DEL has come. What the plugin gives after that is returned to it.</summary>
+    /// <summary>Called when a DEL arrives. Addresses that the plugin assigns after that are released.</summary>
     public void Detach(AttachmentId attachment)
     {
         if (_turns.TryGetValue(attachment, out var turn))
@@ -32,7 +32,7 @@ public sealed class PendingAdds
 
         public Task Ended => _ended.Task;
 
-        /// <summary>Whether a DEL came meanwhile.</summary>
+        /// <summary>Whether a DEL arrived in the meantime.</summary>
         public bool IsDetached { get; set; }
 
         public void Dispose()

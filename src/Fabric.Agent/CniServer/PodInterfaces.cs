@@ -8,8 +8,8 @@ using Fabric.Messages.Cni;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>
-/// Adds, checks and deletes the interface that the runtime asks for together with those that the pod's annotations ask for. Each is an attachment of its
-/// own, and goes to the plugin that serves it.
+/// Adds, checks and deletes the interface that the runtime requests, together with the secondary interfaces from the pod's annotations. Each is a separate
+/// attachment, and goes to the plugin that serves it.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class PodInterfaces(
@@ -20,10 +20,10 @@ internal sealed class PodInterfaces(
 
     public IInterfacePlugin PluginOf(CniRequest request) => plugins.Single(plugin => plugin.Serves(request.Configuration));
 
-    /// <summary>Whether an ADD with further interfaces is under way for this attachment.</summary>
+    /// <summary>Whether an ADD with secondary interfaces is in progress for this attachment.</summary>
     public bool IsAdding(AttachmentId first) => _together.IsUnderWay(first);
 
-    /// <summary>Makes the interface of the request and those that belong to it. If one of them can't be made, none of them stays.</summary>
+    /// <summary>Creates the requested interface and its secondary interfaces. If one of them fails, all are rolled back.</summary>
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
         CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
@@ -36,7 +36,7 @@ internal sealed class PodInterfaces(
         using var turn = await _together.TakeAsync(attachment, cancellationToken);
         var made = new List<CniRequest>();
         var own = WithOwn(request, wanted);
-        // The kernel keeps the first of two default routes, so the interface that is to have it comes first.
+        // The kernel keeps the first of two default routes, so the interface that should have the default route comes first.
         var first = wanted.Others.Where(o => o.IsDefaultGateway).ToArray();
         var error = await AttachAllAsync(first);
         CniResult? result = null;
@@ -67,7 +67,7 @@ internal sealed class PodInterfaces(
         }
     }
 
-    /// <summary>Checks the interface of the request and those that were made with it.</summary>
+    /// <summary>Checks the requested interface and its secondary interfaces.</summary>
     public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
@@ -79,7 +79,7 @@ internal sealed class PodInterfaces(
         return error;
     }
 
-    /// <summary>Removes the interface of the request and those that were made with it, all at once.</summary>
+    /// <summary>Removes the requested interface and its secondary interfaces, concurrently.</summary>
     public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
@@ -98,7 +98,7 @@ internal sealed class PodInterfaces(
         }
     }
 
-    /// <summary>The attachment that the runtime knows: this one, or the one that it was made with.</summary>
+    /// <summary>The attachment that the runtime knows: this one, or the one that it was created with.</summary>
     public static AttachmentId FirstOf(PortEvent.AttachmentRequested request) =>
         request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
 
@@ -120,12 +120,12 @@ internal sealed class PodInterfaces(
         .. fold.State.Ports.Where(p => p.Key.Container == first.Container && p.Value.Request!.MadeWith == first.IfName).Select(p => p.Key),
     ];
 
-    /// <summary>Whether this ADD makes the pod's further interfaces: that of its first interface, or the plugin's own beside another plugin's.</summary>
+    /// <summary>Whether this ADD creates the secondary interfaces: it is for the primary interface, or another plugin provides that interface.</summary>
     private bool MakesFurther(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.Interface
         || request.Configuration.Type == PodAnnotations.SecondaryType
             && !fold.State.Ports.ContainsKey(request.Attachment.Value with { IfName = new InterfaceName(PodAnnotations.Interface) });
 
-    /// <summary>The runtime's request, with what the annotations say of its own interface.</summary>
+    /// <summary>The runtime's request, completed with the annotations' settings for the primary interface.</summary>
     private CniRequest WithOwn(CniRequest request, FurtherInterfaces wanted)
     {
         var configuration = request.Configuration;
@@ -136,7 +136,7 @@ internal sealed class PodInterfaces(
                 ips = [address];
             configuration = configuration with { Mac = mac, Ips = ips, Digest = own.Digest(configuration.Digest) };
         }
-        // Whatever leads elsewhere, the cluster is still reached by the pod's own interface.
+        // Even if the default route uses another interface, the cluster is still reached through the primary interface.
         var others = wanted.Others.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
         var cluster = settings().AlwaysReached.Where(c => others.Contains(c.IsV6)).Select(c => new WantedRoute(c, null));
         return request with { Configuration = configuration, Routes = [.. wanted.OwnRoutes, .. cluster] };
@@ -153,7 +153,7 @@ internal sealed class PodInterfaces(
         Configuration = request.Configuration with
         {
             VirtualNetwork = further.Network,
-            // Whatever the runtime's own interface is on, these are on Fabric's networks.
+            // Secondary interfaces are on Fabric's networks, regardless of the primary interface's network.
             Ipam = null,
             Extension = null,
             Runtime = RuntimeConfig.None,
@@ -180,7 +180,7 @@ internal sealed class PodInterfaces(
         return CniErrors.At(further.Place + field, holder is null ? error : error with { Message = $"{error.Message}, of pod {holder}" });
     }
 
-    /// <summary>The pod of this node that has the address which an interface is to have.</summary>
+    /// <summary>The pod on this node that already has the address requested for an interface.</summary>
     private PodRef? HolderOf(FurtherInterface further) => fold.State.Ports.Values
         .FirstOrDefault(p => p.Request!.Virtual?.Network == further.Network && p.Addresses.Any(a => a.Address == further.Address))?.Request!.Pod;
 

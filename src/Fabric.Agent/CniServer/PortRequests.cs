@@ -10,7 +10,7 @@ public static class PortRequests
     /// <summary>The runtime gives up after a few minutes; an attachment has its own, shorter deadline.</summary>
     public static readonly TimeSpan Timeout = Port.AttachWithin + TimeSpan.FromSeconds(5);
 
-    /// <summary>Asks the entity of the request's attachment, with the request as the cause.</summary>
+    /// <summary>Sends a command to the entity of the request's attachment, with the request as the cause.</summary>
     public static Task<AskResult> AskPortAsync(this IEntityHost host, CniRequest request, ICommand command, TimeSpan? timeout = null) => host.AskAsync(
         Port.Id(request.Attachment!.Value), command, new AskContext(request.Correlation, timeout ?? Timeout, null, request.Args.Pod?.ToObjectRef()));
 }

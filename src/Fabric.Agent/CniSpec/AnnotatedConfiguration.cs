@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Completes a configuration with a pod's annotations. An annotation counts only where the configuration says nothing.</summary>
+/// <summary>Completes a configuration with a pod's annotations. An annotation applies only where the configuration has no value.</summary>
 /// <remarks>
-/// The configuration, runtimeConfig and CNI_ARGS come from the runtime or an administrator. They are more trusted than annotations, which anybody who
-/// may create a pod can write. An overruled annotation is not validated.
+/// The configuration, runtimeConfig and CNI_ARGS come from the runtime or an administrator. They are more trusted than annotations, which any user who may
+/// create a pod can write. An overridden annotation is not validated.
 /// </remarks>
 internal static class AnnotatedConfiguration
 {

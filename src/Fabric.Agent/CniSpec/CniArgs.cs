@@ -3,19 +3,19 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>What Fabric reads from <c>CNI_ARGS</c>: <c>KEY=VALUE</c> pairs between semicolons, in any order.</summary>
+/// <summary>The values that Fabric reads from <c>CNI_ARGS</c>: <c>KEY=VALUE</c> pairs separated by semicolons, in any order.</summary>
 /// <param name="Pod">The Kubernetes pod, if namespace and name are given.</param>
 /// <param name="InfraContainerId"><c>K8S_POD_INFRA_CONTAINER_ID</c>, empty if not given.</param>
 /// <param name="Mac"><c>MAC</c>.</param>
-/// <param name="Ips"><c>IP</c>, the addresses that are asked for, with commas between them as Multus writes them.</param>
+/// <param name="Ips"><c>IP</c>, the requested addresses, comma-separated as Multus writes them.</param>
 /// <remarks>
 /// Keys that Fabric doesn't know are ignored, with or without <c>IgnoreUnknown=1</c>: runtimes add keys with new releases, and refusing one would
 /// take a node out of service for a key that does not concern Fabric.
 /// </remarks>
 public sealed record CniArgs(PodRef? Pod, string InfraContainerId, MacAddress? Mac, ImmutableArray<IpAddress> Ips)
 {
-    /// <summary>Parses the variable; <paramref name="fault"/> names it and the pair when the answer is null.</summary>
-    /// <param name="podOnly">For calls that need no more than the pod: <c>MAC</c>, <c>IP</c> and what is no pair are passed over.</param>
+    /// <summary>Parses the variable; <paramref name="fault"/> names it and the pair when the result is null.</summary>
+    /// <param name="podOnly">For calls that need no more than the pod: <c>MAC</c>, <c>IP</c> and malformed pairs are ignored.</param>
     public static CniArgs? Parse(string text, out string fault, bool podOnly = false)
     {
         fault = "";
@@ -75,8 +75,7 @@ public sealed record CniArgs(PodRef? Pod, string InfraContainerId, MacAddress? M
         return new CniArgs(pod, infra, mac, ips);
     }
 
-    /// <summary>An address as runtimes ask for it: alone or with a prefix length, which is the pool's to decide and is
-    /// dropped.</summary>
+    /// <summary>Parses a requested address, with or without a prefix length. The length is dropped, because the pool determines it.</summary>
     internal static bool TryAddress(string text, out IpAddress address)
     {
         if (AddressPrefix.TryParse(text, null, out var prefix))

@@ -8,14 +8,13 @@ namespace Fabric.Agent.CniSpec;
 /// cniVersions.</param>
 /// <param name="MtuBytes">0: the fabric's.</param>
 /// <param name="Ipam">Null: Fabric assigns the addresses.</param>
-/// <param name="Mac">The MAC asked for; runtimeConfig.mac wins over args.cni.mac, which wins over CNI_ARGS.</param>
-/// <param name="Ips">The addresses asked for; runtimeConfig.ips wins over args.cni.ips, which wins over
-/// CNI_ARGS.</param>
+/// <param name="Mac">The requested MAC; runtimeConfig.mac wins over args.cni.mac, which wins over CNI_ARGS.</param>
+/// <param name="Ips">The requested addresses; runtimeConfig.ips wins over args.cni.ips, which wins over CNI_ARGS.</param>
 /// <param name="PrevResult">Null if there is none, and for DEL, GC and STATUS also if it can't be read.</param>
-/// <param name="Digest">Names what an attachment depends on; see <see cref="ConfigurationDigest"/>.</param>
-/// <param name="Raw">The bytes from stdin, which delegated plugins get as they are.</param>
+/// <param name="Digest">Identifies the settings that an attachment depends on; see <see cref="ConfigurationDigest"/>.</param>
+/// <param name="Raw">The bytes from stdin, which delegated plugins receive unchanged.</param>
 /// <param name="VirtualNetwork">The key <c>network</c>; null for the default network.</param>
-/// <param name="NamesNetwork">The key <c>network</c> is there, <c>default</c> included.</param>
+/// <param name="NamesNetwork">The key <c>network</c> is present, <c>default</c> included.</param>
 /// <param name="Annotations">The parts that come from the pod's annotations.</param>
 public sealed record CniConfiguration(
     string CniVersion,
@@ -35,7 +34,7 @@ public sealed record CniConfiguration(
     AnnotationUse Annotations = AnnotationUse.None)
 {
     /// <summary>
-    /// What another plugin's <see cref="ConfigurationReader"/> has read from that plugin's own keys; null if Fabric's plugin serves the call.
+    /// The settings that another plugin's <see cref="ConfigurationReader"/> has read from its own keys; null if Fabric's plugin serves the call.
     /// </summary>
     public object? Extension { get; init; }
 
@@ -46,7 +45,7 @@ public sealed record CniConfiguration(
     public RuntimeConfig Runtime { get; init; } = RuntimeConfig.None;
 }
 
-/// <summary>The configuration's choice of another plugin for addresses.</summary>
+/// <summary>The IPAM plugin that the configuration selects.</summary>
 /// <param name="Type">The plugin's file name.</param>
-/// <param name="Raw">The <c>ipam</c> object as it stands; its other keys are the plugin's.</param>
+/// <param name="Raw">The <c>ipam</c> object, unchanged; its other keys are the plugin's.</param>
 public sealed record CniIpam(string Type, string Raw);

@@ -4,11 +4,11 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Every error that the agent answers a runtime with: the one table behind docs/reference/cni.md.</summary>
+/// <summary>Every error that the agent returns to a runtime. This is the single source for docs/reference/cni.md.</summary>
 /// <remarks>Each message says what was wrong, with which value, and what to do about it.</remarks>
 public static class CniErrors
 {
-    /// <summary>1: none of the configuration's versions is one that Fabric speaks.</summary>
+    /// <summary>1: Fabric supports none of the configuration's versions.</summary>
     public static CniError IncompatibleVersion(string version, CorrelationId correlation)
     {
         var supported = string.Join(", ", CniProtocol.SupportedVersions.ToArray());
@@ -22,7 +22,7 @@ public static class CniErrors
     public static CniError UnsupportedField(string key, string value, string remedy, CorrelationId correlation) =>
         Make(CniErrorCode.UnsupportedField, $"{key} = {value} is not supported: {remedy}", correlation);
 
-    /// <summary>3: CHECK of what isn't attached.</summary>
+    /// <summary>3: CHECK of an interface that is not attached.</summary>
     public static CniError UnknownContainer(AttachmentId attachment, NetworkName network, CorrelationId correlation) => Make(
         CniErrorCode.UnknownContainer,
         $"interface {attachment.IfName} of container {attachment.Container} is not attached to network {network}; "
@@ -34,30 +34,30 @@ public static class CniErrors
     public static CniError InvalidEnvironment(string fault, CorrelationId correlation) =>
         Make(CniErrorCode.InvalidEnvironment, "invalid environment: " + fault, correlation);
 
-    /// <summary>4: CNI_NETNS is the node's own network namespace, in which no pod interface may be made.</summary>
+    /// <summary>4: CNI_NETNS is the node's own network namespace, in which no pod interface may be created.</summary>
     public static CniError HostNamespace(string path, CorrelationId correlation) => Make(
         CniErrorCode.InvalidEnvironment,
         $"CNI_NETNS '{path}' is the node's own network namespace; pods with hostNetwork must not be attached",
         correlation);
 
     /// <summary>5: reading, writing, the kernel or Open vSwitch failed.</summary>
-    /// <param name="operation">What was tried, as a clause: <c>making veth fab0a1b2c3d4e5f</c>.</param>
+    /// <param name="operation">The attempted operation, as a clause: <c>making veth fab0a1b2c3d4e5f</c>.</param>
     public static CniError InputOutput(string operation, string cause, CorrelationId correlation) =>
         Make(CniErrorCode.InputOutput, $"{operation} failed: {cause}", correlation);
 
-    /// <summary>6: bytes that are not what they should be.</summary>
+    /// <summary>6: the input can't be decoded.</summary>
     public static CniError Undecodable(string what, string cause, CorrelationId correlation) =>
         Make(CniErrorCode.Undecodable, $"{what} can't be decoded: {cause}", correlation);
 
     /// <summary>7: a configuration key's value is wrong.</summary>
-    /// <param name="value">The value as it stands in the configuration; null if the key is missing.</param>
-    /// <param name="rule">What it must be.</param>
+    /// <param name="value">The value as written in the configuration; null if the key is missing.</param>
+    /// <param name="rule">The rule that the value must meet.</param>
     public static CniError InvalidConfiguration(string key, string? value, string rule, CorrelationId correlation) => Make(
         CniErrorCode.InvalidConfiguration,
         value is null ? $"{key} is missing: it must be {rule}" : $"{key} = {Short(value)} is invalid: it must be {rule}",
         correlation);
 
-    /// <summary>11: a condition that passes by itself.</summary>
+    /// <summary>11: a temporary condition.</summary>
     public static CniError TryAgainLater(string condition, CorrelationId correlation) =>
         Make(CniErrorCode.TryAgainLater, condition + "; try again later", correlation);
 
@@ -65,7 +65,7 @@ public static class CniErrors
     public static CniError NotAvailable(string reason, CorrelationId correlation) =>
         Make(CniErrorCode.NotAvailable, "new pods can't be attached: " + reason, correlation);
 
-    /// <summary>51: STATUS, ADD can't be served and existing pods suffer too.</summary>
+    /// <summary>51: STATUS, ADD can't be served and existing pods are affected too.</summary>
     public static CniError NotAvailableAndImpaired(string reason, CorrelationId correlation) => Make(
         CniErrorCode.NotAvailableAndImpaired,
         "new pods can't be attached, and existing pods may have lost connectivity: " + reason,
@@ -90,54 +90,54 @@ public static class CniErrors
             + "install the binary that came with the running agent",
         correlation);
 
-    /// <summary>104: the pod has an interface of that name already.</summary>
+    /// <summary>104: the pod already has an interface of that name.</summary>
     public static CniError InterfaceExists(InterfaceName name, string sandbox, CorrelationId correlation) => Make(
         CniErrorCode.InterfaceExists,
         $"interface {name} exists already in {sandbox} and is not this attachment's; choose another CNI_IFNAME or remove it",
         correlation);
 
-    /// <summary>105: a repeated ADD that asks for something else than the first.</summary>
+    /// <summary>105: a repeated ADD that differs from the first.</summary>
     /// <param name="difference">For example <c>its configuration has changed</c>.</param>
     public static CniError AttachedDifferently(AttachmentId attachment, string difference, CorrelationId correlation) => Make(
         CniErrorCode.AttachedDifferently,
         $"{attachment} is already attached, and {difference}; DEL it, then ADD it again",
         correlation);
 
-    /// <summary>106: CHECK found what a reconcile pass could not repair.</summary>
+    /// <summary>106: CHECK found differences that a reconcile pass could not repair.</summary>
     public static CniError AttachmentDiffers(
         AttachmentId attachment, IReadOnlyList<string> differences, CorrelationId correlation) => Make(
         CniErrorCode.AttachmentDiffers,
         $"{attachment} differs from the result of its ADD: {string.Join("; ", differences)}; recreate the pod",
         correlation);
 
-    /// <summary>107: a delegated plugin failed without saying why in CNI's form.</summary>
+    /// <summary>107: a delegated plugin failed without returning a CNI error.</summary>
     public static CniError DelegateFailed(string plugin, string cause, CorrelationId correlation, string log = "") =>
         Make(CniErrorCode.DelegateFailed, $"IPAM plugin {plugin} failed: {cause}", correlation, Short(log));
 
-    /// <summary>The delegated plugin's own error, its code kept, its name added.</summary>
+    /// <summary>The delegated plugin's own error, with the same code and the plugin's name added.</summary>
     public static CniError FromDelegate(string plugin, int code, string message, string details, CorrelationId correlation) =>
         Make((CniErrorCode)code, $"IPAM plugin {plugin}: {message}", correlation, details);
 
-    /// <summary>108: GC went on past failures, and these remain.</summary>
+    /// <summary>108: GC continued after failures, and these attachments remain.</summary>
     public static CniError GarbageRemains(NetworkName network, IReadOnlyList<string> failures, CorrelationId correlation) => Make(
         CniErrorCode.GarbageRemains,
         Text($"{failures.Count} attachments of network {network} could not be collected: {string.Join("; ", failures)}; ")
             + "the next GC tries again",
         correlation);
 
-    /// <summary>109: an address was asked for by name and can't be had.</summary>
+    /// <summary>109: a specific address was requested and is not available.</summary>
     public static CniError AddressUnavailable(IpAddress address, NetworkName network, string why, CorrelationId correlation) =>
         Make(CniErrorCode.AddressUnavailable, $"address {address} of network {network} can't be assigned: {why}", correlation);
 
-    /// <summary>110: another pod has a port of the node.</summary>
+    /// <summary>110: another pod uses the host port.</summary>
     public static CniError HostPortTaken(HostPort port, string holder, CorrelationId correlation) => Make(
         CniErrorCode.HostPortTaken, $"host port {port} is in use by {holder}; delete that pod, or choose another port", correlation);
 
     /// <summary>An error of one interface among several.</summary>
-    /// <param name="place">What asked for the interface: annotation, element and field.</param>
+    /// <param name="place">Where the interface was requested: annotation, element and field.</param>
     public static CniError At(string place, CniError error) => error with { Message = $"{place}: {error.Message}" };
 
-    /// <summary>999: a bug. The correlation id is what a report needs.</summary>
+    /// <summary>999: a bug. A bug report needs the correlation id.</summary>
     public static CniError Unclassified(string cause, CorrelationId correlation) =>
         Make(CniErrorCode.Unclassified, $"unexpected failure of the fabric agent: {cause}; please report it", correlation);
 
@@ -150,11 +150,10 @@ public static class CniErrors
     private static string Short(string value) => value.Length <= 400 ? value.Trim() : value[..400].Trim() + "…";
 }
 
-/// <summary>A CNI error as a value: what the runtime's log will show. Made only by <see cref="CniErrors"/>.</summary>
+/// <summary>A CNI error as a value, as the runtime's log will show it. Created only by <see cref="CniErrors"/>.</summary>
 /// <param name="Code">One of the codes of docs/reference/cni.md.</param>
 /// <param name="Message">What failed, with which value, and what to do.</param>
-/// <param name="Details">The correlation id, by which <c>fabric events</c> finds everything behind it, and further
-/// facts.</param>
+/// <param name="Details">The correlation id, with which <c>fabric events</c> finds the related events, and further details.</param>
 public sealed record CniError(CniErrorCode Code, string Message, string Details)
 {
     /// <summary>The error object of CNI SPEC 1.1, section 5, in one line.</summary>

@@ -4,8 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Thrown when a JSON member is not what it must be; caught inside this folder, where it becomes an error's
-/// text.</summary>
+/// <summary>Thrown when a JSON member is invalid. It is caught inside this folder and becomes the text of a CNI error.</summary>
 public sealed class CniJsonException(string key, string? value, string rule)
     : Exception($"{key} = {value ?? "nothing"} must be {rule}")
 {
@@ -59,7 +58,7 @@ public static class CniJson
             : throw Wrong(path + name, member, FormattableString.Invariant($"an integer from {min} to {max}"));
     }
 
-    /// <summary>A syntax error with its position as editors count, from 1. The library counts from 0, and gives advice that is meant for programmers.</summary>
+    /// <summary>A syntax error with a 1-based position, as in editors. The library counts from 0, and adds advice that is meant for programmers.</summary>
     public static string SyntaxFault(JsonException e)
     {
         var what = e.Message.Split(" LineNumber:")[0].Replace(" which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);

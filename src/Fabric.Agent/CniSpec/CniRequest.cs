@@ -4,12 +4,11 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>A runtime's call that passed every check which needs nothing but the call itself.</summary>
+/// <summary>A runtime's call that passed all checks that depend only on the call itself.</summary>
 /// <param name="Attachment">Set for ADD, DEL and CHECK.</param>
 /// <param name="NetNsPath"><c>CNI_NETNS</c> as given; empty where it is missing.</param>
-/// <param name="NetNs">Whether the namespace's descriptor came along.</param>
-/// <param name="ValidAttachments">Set for GC: what the runtime still knows. Empty means that nothing of this network is
-/// left.</param>
+/// <param name="NetNs">Whether the namespace's descriptor was passed with the call.</param>
+/// <param name="ValidAttachments">Set for GC: the attachments that the runtime still knows. Empty means that none of this network remain.</param>
 /// <param name="CniPath"><c>CNI_PATH</c>, for messages.</param>
 public sealed record CniRequest(
     CniCommand Command,
@@ -25,13 +24,13 @@ public sealed record CniRequest(
     /// <summary>The pod's annotations, if they have been read already.</summary>
     public PodAnnotations? Annotations { get; init; }
 
-    /// <summary>The interface whose ADD asks for this one too; null for the one that the runtime asks for.</summary>
+    /// <summary>The interface whose ADD also creates this one; null for the interface that the runtime requests.</summary>
     public InterfaceName? MadeWith { get; init; }
 
     /// <summary>Routes that the pod's annotations ask for.</summary>
     public ImmutableArray<WantedRoute> Routes { get; init; } = [];
 
-    /// <summary>Judges a call: environment (4), decoding (6), version (1), configuration (7), in this order.</summary>
+    /// <summary>Validates a call: environment (4), decoding (6), version (1), configuration (7), in this order.</summary>
     /// <param name="readers">For other plugins' configurations; a type that none of them serves is read as Fabric's own.</param>
     public static CniParse Parse(CniRequestFrame frame, CorrelationId correlation, params IEnumerable<ConfigurationReader> readers)
     {
@@ -40,7 +39,7 @@ public sealed record CniRequest(
     }
 }
 
-/// <summary>What a runtime asks of the agent (CNI SPEC 1.1, section 2); VERSION never leaves the binary.</summary>
+/// <summary>The commands that a runtime sends to the agent (CNI SPEC 1.1, section 2). The binary answers VERSION itself.</summary>
 public enum CniCommand
 {
     Add,
@@ -60,7 +59,7 @@ public abstract record CniParse
     /// <summary>The call is well formed.</summary>
     public sealed record Parsed(CniRequest Request) : CniParse;
 
-    /// <summary>The call is not; nothing may change.</summary>
-    /// <param name="CniVersion">The version to write the error in; empty if the call doesn't tell.</param>
+    /// <summary>The call is malformed; nothing may change.</summary>
+    /// <param name="CniVersion">The version to write the error in; empty if the call names none.</param>
     public sealed record Failed(CniError Error, string CniVersion) : CniParse;
 }

@@ -7,8 +7,7 @@ using static Fabric.Agent.CniSpec.ConfigurationReader;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>One call on its way from bytes to a <see cref="CniRequest"/>; every way out that isn't success names what
-/// was wrong.</summary>
+/// <summary>Parses one call from bytes into a <see cref="CniRequest"/>. Every failure names its cause.</summary>
 internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId correlation, IEnumerable<ConfigurationReader> readers)
 {
     private const string ValidAttachmentsKey = "cni.dev/valid-attachments";
@@ -42,7 +41,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
         }
         catch (InvalidOperationException e)
         {
-            // A string with half of an escaped surrogate pair is valid JSON, but no text.
+            // A string with half of an escaped surrogate pair is valid JSON, but not valid text.
             return Fail(CniErrors.Undecodable("the network configuration", e.Message, correlation));
         }
         catch (CniJsonException e)
@@ -80,8 +79,8 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
     }
 
     /// <summary>
-    /// The version to answer in. The runtime has chosen cniVersion, so that one holds if it is supported. Otherwise the highest supported one of
-    /// cniVersions holds. A configuration without either is one of before there were versions, as k-vswitch's.
+    /// The version to answer in. The runtime has chosen cniVersion, so it applies if it is supported. Otherwise the highest supported entry of cniVersions
+    /// applies. A configuration with neither predates versioning, as k-vswitch's does.
     /// </summary>
     private static string? Version(JsonElement json)
     {

@@ -3,8 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>An ADD's success in the newest version's terms; the writer leaves out what an older version doesn't
-/// know.</summary>
+/// <summary>The result of a successful ADD in the newest version's format. The writer omits fields that an older version lacks.</summary>
 public sealed record CniResult(
     ImmutableArray<CniInterface> Interfaces, ImmutableArray<CniIp> Ips, ImmutableArray<CniRoute> Routes, CniDns Dns)
 {
@@ -46,7 +45,7 @@ public sealed record CniResult(
 }
 
 /// <summary>An interface of a result.</summary>
-/// <param name="Mac">As the plugin wrote it, empty where there is none: not every plugin's is 48 bits.</param>
+/// <param name="Mac">As the plugin wrote it, empty where there is none: not every plugin reports a 48-bit address.</param>
 /// <param name="Sandbox">The namespace's path; empty for an interface of the node.</param>
 /// <param name="MtuBytes">0 if unknown. Since 1.1.0.</param>
 /// <param name="SocketPath">Since 1.1.0.</param>
@@ -58,7 +57,7 @@ public sealed record CniInterface(
 /// <param name="Interface">Index into the result's interfaces; null in an IPAM plugin's result.</param>
 public sealed record CniIp(AddressPrefix Address, IpAddress? Gateway, int? Interface);
 
-/// <summary>A route of a result; the numbers are known since 1.1.0, null where the plugin says nothing.</summary>
+/// <summary>A route of a result. The numeric fields exist since 1.1.0, and are null where the plugin omits them.</summary>
 /// <param name="Scope">As in rtnetlink(7): 0 global, 253 link, 254 host.</param>
 public sealed record CniRoute(
     Cidr Destination, IpAddress? Gateway, int? MtuBytes = null, int? AdvMss = null, int? Priority = null,

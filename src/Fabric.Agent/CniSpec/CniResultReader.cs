@@ -4,14 +4,14 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Reads results that other plugins or earlier calls wrote, in the shape of any version.</summary>
+/// <summary>Reads results that other plugins or earlier calls wrote, in the format of any version.</summary>
 /// <remarks>
-/// From 0.3.0 on the versions' shapes only grow, and before that other members had the addresses, so one reader serves all. The <c>version</c> word
-/// of old addresses repeats what the address itself says and is passed over. Members that Fabric doesn't know are ignored.
+/// Since 0.3.0 the formats only add members, and earlier ones keep addresses in other members, so one reader serves all. The <c>version</c> field of old
+/// addresses is redundant and is ignored, as are members that Fabric doesn't know.
 /// </remarks>
 public static class CniResultReader
 {
-    /// <summary>Reads a whole result; <paramref name="fault"/> names the member when the answer is null.</summary>
+    /// <summary>Reads a whole result; <paramref name="fault"/> names the member when the result is null.</summary>
     public static CniResult? Read(ReadOnlyMemory<byte> json, out string fault)
     {
         try
@@ -48,7 +48,7 @@ public static class CniResultReader
         return null;
     }
 
-    /// <exception cref="CniJsonException">A member is not what it must be.</exception>
+    /// <exception cref="CniJsonException">A member is invalid.</exception>
     internal static CniResult Read(JsonElement json, string path)
     {
         if (json.ValueKind != JsonValueKind.Object)
@@ -67,7 +67,7 @@ public static class CniResultReader
             CniJson.Dns(json, path));
     }
 
-    /// <summary>The addresses of before 0.3.0.</summary>
+    /// <summary>The addresses in the format before 0.3.0.</summary>
     private static IEnumerable<(JsonElement Json, string Path)> Families(JsonElement json, string path) =>
         from name in (string[])["ip4", "ip6"]
         let family = CniJson.Object(json, name, path)
@@ -135,7 +135,7 @@ public static class CniResultReader
     }
 }
 
-/// <summary>What an IPAM plugin's ADD gave: at least one address, and no interfaces, since it knows none.</summary>
+/// <summary>The result of an IPAM plugin's ADD: at least one address, and no interfaces, since the plugin knows none.</summary>
 public sealed record IpamResult(ImmutableArray<CniIp> Ips, ImmutableArray<CniRoute> Routes, CniDns Dns)
 {
     // An ImmutableArray compares by reference, and a result is a value.

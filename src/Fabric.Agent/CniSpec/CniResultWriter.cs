@@ -7,18 +7,18 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Writes a result in exactly the shape that a CNI version demands.</summary>
+/// <summary>Writes a result in exactly the format that a CNI version requires.</summary>
 /// <remarks>
-/// 0.1.0 and 0.2.0 have one address of each family with its routes, and no interfaces. 0.3.0, 0.3.1 and 0.4.0 share one shape, in which an address
-/// names its family (<c>"version":"4"</c>). 1.0.0 dropped that word. 1.1.0 added mtu, socketPath and pciID to interfaces and mtu, advmss, priority,
-/// table and scope to routes. As the reference plugins do, empty optional members are left out and <c>dns</c> never is.
+/// 0.1.0 and 0.2.0 have one address of each family with its routes, and no interfaces. 0.3.0, 0.3.1 and 0.4.0 share one format, in which an address names its
+/// family (<c>"version":"4"</c>). 1.0.0 dropped that field. 1.1.0 added mtu, socketPath and pciID to interfaces and mtu, advmss, priority, table and scope to
+/// routes. As in the reference plugins, empty optional members are omitted, except for <c>dns</c>.
 /// </remarks>
 public static class CniResultWriter
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>The result as one line of JSON, ended by a line feed.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The version is not one that Fabric speaks.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">Fabric does not support the version.</exception>
     public static byte[] Write(CniResult result, string version)
     {
         ArgumentNullException.ThrowIfNull(result);

@@ -12,10 +12,10 @@ namespace Fabric.Agent.CniSpec;
 /// same digest.
 /// </summary>
 /// <remarks>
-/// SHA-256, lower-case hex, over the configuration with members in ordinal order and without blanks. Left out are members that belong to one call
-/// (prevResult, everything under <c>cni.dev/</c>) or to the exchange between runtime and agent (cniVersion, cniVersions, agentSocket, capabilities).
-/// Of args, runtimeConfig and CNI_ARGS only the requested MAC and addresses count. The digest is journalled, so changing its form makes every
-/// repeated ADD across an upgrade an error 105. What a pod's annotations add to the configuration follows the digest as text.
+/// SHA-256, lower-case hex, over the configuration with members in ordinal order and without whitespace. It omits members that belong to one call (prevResult,
+/// everything under <c>cni.dev/</c>) or to the exchange between runtime and agent (cniVersion, cniVersions, agentSocket, capabilities). Of args, runtimeConfig
+/// and CNI_ARGS only the requested MAC and addresses count. The digest is journalled, so changing its form makes every repeated ADD across an upgrade an error
+/// 105. Settings from a pod's annotations are appended to the digest as text.
 /// </remarks>
 public static class ConfigurationDigest
 {
@@ -48,7 +48,7 @@ public static class ConfigurationDigest
         return Convert.ToHexStringLower(SHA256.HashData(buffer.WrittenSpan));
     }
 
-    /// <summary>The digest of a configuration to which annotations have added something.</summary>
+    /// <summary>The digest of a configuration that annotations have extended.</summary>
     internal static string With(
         string digest, AnnotationUse use, MacAddress? mac, ImmutableArray<IpAddress> ips, NetworkName? network)
     {
@@ -90,7 +90,7 @@ public static class ConfigurationDigest
         }
     }
 
-    // Of a repeated key the last counts, as everywhere else.
+    // If a key is repeated, the last value wins, as everywhere else.
     private static SortedDictionary<string, JsonElement> Sorted(JsonElement value)
     {
         var members = new SortedDictionary<string, JsonElement>(StringComparer.Ordinal);

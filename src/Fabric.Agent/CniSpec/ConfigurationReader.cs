@@ -20,7 +20,7 @@ public class ConfigurationReader
         var (command, json) = (input.Command, input.Json);
         var mac = ReadFor(command, () => Mac(input), null);
         var ips = ReadFor(command, () => Ips(input), []);
-        // A DEL must succeed whatever the runtime has kept.
+        // A DEL must succeed with any configuration that the runtime has cached.
         var runtime = command == CniCommand.Add ? Runtime(input) : RuntimeConfig.None;
         return new CniConfiguration(
             input.Version,
@@ -45,10 +45,10 @@ public class ConfigurationReader
     protected virtual RuntimeConfig Runtime(ConfigurationInput input) => RuntimeConfigReader.Read(
         input.Runtime, CniJson.Member(input.Json, CniProtocol.ShapesIngressKey) is null || CniJson.Bool(input.Json, CniProtocol.ShapesIngressKey));
 
-    /// <summary>Whether the call only removes. It must succeed with whatever a runtime has kept, and after an ADD that was refused.</summary>
+    /// <summary>Whether the call only removes. It must succeed with any cached configuration, and after an ADD that was refused.</summary>
     public static bool Removes(CniCommand command) => command is CniCommand.Del or CniCommand.Gc;
 
-    /// <summary>Reads what only an ADD or a CHECK needs. A call that removes takes a value that can't be read for a missing one.</summary>
+    /// <summary>Reads a value that only ADD and CHECK need. DEL and GC treat an invalid value as missing.</summary>
     public static T ReadFor<T>(CniCommand command, Func<T> read, T missing)
     {
         try
@@ -128,7 +128,7 @@ public class ConfigurationReader
         ? ip
         : throw CniJson.Wrong(key, json, "IP addresses, with or without a prefix length");
 
-    // As in ovs-cni, keys under args.cni match in upper and lower case, and values of another type are ignored.
+    // As in ovs-cni, keys under args.cni are case-insensitive, and values of another type are ignored.
     public static JsonElement? FromArgsCni(JsonElement? cniArgs, string name)
     {
         if (cniArgs is not { } json)

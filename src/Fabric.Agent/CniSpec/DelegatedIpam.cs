@@ -4,20 +4,19 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Makes the frames for a delegated IPAM plugin, and says what its answers mean. Pure: the CNI server sends the frames.</summary>
+/// <summary>Builds the frames for a delegated IPAM plugin and interprets its replies. Pure: the CNI server sends the frames.</summary>
 /// <remarks>
-/// ADD: run <see cref="Run"/> before anything is made. If the attachment fails afterwards, run <see cref="Undo"/> in the same call, and answer with
-/// the attachment's error, not the undo's. A plugin whose ADD failed is not undone, because the runtime's DEL follows (CNI SPEC 1.1, section 2). DEL:
-/// run the plugin after the flows are gone, even without a record of the attachment, because a lease may outlive the record. An agent that dies
-/// between ADD and its answer leaves the lease as it is: only a call of the runtime can run the plugin on the host.
+/// ADD: run <see cref="Run"/> before anything is created. If the attachment fails afterwards, run <see cref="Undo"/> in the same call, and answer with the
+/// attachment's error, not the undo's. A plugin whose ADD failed is not undone, because the runtime's DEL follows (CNI SPEC 1.1, section 2). DEL: run the
+/// plugin after the flows are gone, even without a record of the attachment, because a lease may outlive the record. An agent that dies between ADD and its
+/// answer leaves the lease as it is: only a call from the runtime can run the plugin on the host.
 /// </remarks>
 public static class DelegatedIpam
 {
     // CNI 1.1.0 introduced GC and STATUS: plugins of an older configuration don't know the commands.
     private const string FirstWithGcAndStatus = "1.1.0";
 
-    /// <summary>The round that forwards this call to its IPAM plugin, or null if the call has none to forward
-    /// to.</summary>
+    /// <summary>The round that forwards this call to its IPAM plugin, or null if there is nothing to forward.</summary>
     public static CniExecFrame? Run(CniRequest request, uint id)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -29,12 +28,12 @@ public static class DelegatedIpam
         return new CniExecFrame(id, ipam.Type, [], configuration.Raw);
     }
 
-    /// <summary>The round that gives back what this ADD's plugin gave.</summary>
+    /// <summary>The round that releases the addresses which the plugin assigned for this ADD.</summary>
     public static CniExecFrame? Undo(CniRequest request, uint id) => Run(request, id) is { } run
         ? run with { Environment = [new CniOverride("CNI_COMMAND", "DEL")] }
         : null;
 
-    /// <summary>What the plugin's end means for the call.</summary>
+    /// <summary>Interprets the plugin's exit status and output.</summary>
     public static IpamOutcome Interpret(CniRequest request, CniExecResultFrame ended)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -88,7 +87,7 @@ public static class DelegatedIpam
     }
 }
 
-/// <summary>What a delegated IPAM plugin's run means for the call.</summary>
+/// <summary>The outcome of running a delegated IPAM plugin.</summary>
 public abstract record IpamOutcome
 {
     private IpamOutcome()
@@ -98,7 +97,7 @@ public abstract record IpamOutcome
     /// <summary>ADD: the addresses to use.</summary>
     public sealed record Leased(IpamResult Result) : IpamOutcome;
 
-    /// <summary>DEL, CHECK, GC and STATUS: nothing to say.</summary>
+    /// <summary>DEL, CHECK, GC and STATUS: success, without output.</summary>
     public sealed record Done : IpamOutcome;
 
     /// <summary>The plugin failed; for STATUS its error is the answer, for GC one of the failures to report.</summary>

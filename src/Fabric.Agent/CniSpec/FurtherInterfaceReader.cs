@@ -6,19 +6,19 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>Reads the interfaces that a pod's annotations ask for, in the forms of all three generations of ovn4nfv.</summary>
+/// <summary>Reads the interfaces that a pod's annotations ask for, in the formats of all three generations of ovn4nfv.</summary>
 /// <remarks>
-/// The names of members match in upper and lower case, and unknown members are ignored, as there. What was refused there without a word, such as a
-/// missing interface name, is completed here if its meaning is clear.
+/// As in ovn4nfv, member names are case-insensitive and unknown members are ignored. Input that ovn4nfv rejected silently, such as a missing interface name, is
+/// completed here if its meaning is clear.
 /// </remarks>
 internal sealed class FurtherInterfaceReader(InterfaceAnnotations annotations, PodRef pod, InterfaceName own)
 {
-    /// <summary>The names that the plugin's default network had, which is Fabric's default network here.</summary>
+    /// <summary>The names of ovn4nfv's default network. They map to Fabric's default network.</summary>
     private static readonly string[] s_defaultNetworks = ["ovn4nfvk8s-default-nw", "ovn4nfv-default-nw", VtepMesh.DefaultNetwork];
 
     private const string Type = "ovn4nfv";
 
-    /// <param name="own">The interface that the runtime attaches, which no other may be called.</param>
+    /// <param name="own">The interface that the runtime attaches. No other interface may have its name.</param>
     /// <returns>The interfaces, or the error (7) that names annotation, element and field.</returns>
     public static (FurtherInterfaces? Wanted, CniError? Error) Read(
         InterfaceAnnotations annotations, PodRef pod, InterfaceName own, CorrelationId correlation)
@@ -44,7 +44,7 @@ internal sealed class FurtherInterfaceReader(InterfaceAnnotations annotations, P
         foreach (var ((json, place), given) in elements.Zip(names))
         {
             var network = NetworkOf(json, place);
-            // The plugin gives the pod's own interface, which it can't name, these settings.
+            // ovn4nfv applies these settings to the pod's primary interface, which it can't name.
             if (network is null && (given is null || given == own))
             {
                 mine = mine is null ? Interface(json, place, own, null, false) : throw Wrong(place, json, "the only one for the pod's own interface");
@@ -62,7 +62,7 @@ internal sealed class FurtherInterfaceReader(InterfaceAnnotations annotations, P
         return WithRoutes(mine, others.ToImmutable());
     }
 
-    /// <summary>The list of interfaces: the annotation itself with ONAP, a member of it since.</summary>
+    /// <summary>The list of interfaces: the whole annotation in ONAP's format, a member of it in later formats.</summary>
     private ImmutableArray<(JsonElement Json, string Place)> Elements(JsonElement json)
     {
         var path = "";
@@ -100,7 +100,7 @@ internal sealed class FurtherInterfaceReader(InterfaceAnnotations annotations, P
         return new FurtherInterface(place, name, network, address, mac, gateway, IsDefaultGateway(json, place) && mayBeDefault, []);
     }
 
-    /// <summary>Of several interfaces that ask for the default route the first gets it.</summary>
+    /// <summary>If several interfaces request the default route, the first one gets it.</summary>
     private static bool IsDefaultGateway(JsonElement json, string place)
     {
         if (Member(json, "defaultGateway") is not { } member)
@@ -195,10 +195,10 @@ internal sealed class FurtherInterfaceReader(InterfaceAnnotations annotations, P
 
     private string Whole(string key) => $"annotation {key} of pod {pod}";
 
-    /// <summary>What stands before the path of something in the annotation.</summary>
+    /// <summary>The message prefix for a path within the annotation.</summary>
     private string Place(string key) => Whole(key) + ": ";
 
-    /// <summary>A member that is a text; null if it is missing or empty.</summary>
+    /// <summary>A string member; null if it is missing or empty.</summary>
     private static Field? Text(JsonElement json, string place, params ReadOnlySpan<string> names)
     {
         foreach (var name in names)

@@ -1,15 +1,15 @@
 namespace Fabric.Agent.CniSpec;
 
-/// <summary>A pod's annotations about further interfaces, as text that is not validated yet.</summary>
-/// <param name="Key">The annotation that counts: the newest generation's of those that the pod has.</param>
+/// <summary>A pod's annotations about secondary interfaces, as text that is not validated yet.</summary>
+/// <param name="Key">The annotation that applies: of those on the pod, the one from the newest generation.</param>
 /// <param name="Text">Null if the pod has only routes.</param>
 /// <param name="Routes"><see cref="RoutesKey"/></param>
 public sealed record InterfaceAnnotations(string Key, string? Text, string? Routes)
 {
-    /// <summary>Of OPNFV's plugin and of Nodus.</summary>
+    /// <summary>The key of OPNFV's plugin and of Nodus.</summary>
     public const string NfnKey = "k8s.plugin.opnfv.org/nfn-network";
 
-    /// <summary>Of ONAP's plugin.</summary>
+    /// <summary>The key of ONAP's plugin.</summary>
     public const string OnapKey = "ovnNetwork";
 
     /// <summary>ONAP's older name for <see cref="OnapKey"/>.</summary>
@@ -17,16 +17,16 @@ public sealed record InterfaceAnnotations(string Key, string? Text, string? Rout
 
     public const string RoutesKey = "ovnNetworkRoutes";
 
-    /// <summary>Where Multus says what a pod has got, and Fabric where there is no Multus.</summary>
+    /// <summary>The annotation in which Multus reports a pod's interfaces. Fabric writes it if there is no Multus.</summary>
     public const string StatusKey = "k8s.v1.cni.cncf.io/network-status";
 
-    /// <summary>The annotation in which the tools of that generation expect what the pod has got.</summary>
+    /// <summary>The annotation in which the tools of that generation expect the pod's assigned addresses.</summary>
     public string NoteKey => NoteKeyOf(Key);
 
-    /// <summary>What stands there now; null if nothing.</summary>
+    /// <summary>The current value of that annotation; null if it is missing.</summary>
     public string? Note { get; init; }
 
-    /// <summary>What stands in <see cref="StatusKey"/> now; null if nothing.</summary>
+    /// <summary>The current value of <see cref="StatusKey"/>; null if it is missing.</summary>
     public string? Status { get; init; }
 
     /// <summary>Null if the pod has none. An empty annotation counts as missing.</summary>
@@ -45,6 +45,6 @@ public sealed record InterfaceAnnotations(string Key, string? Text, string? Rout
 
     private static string NoteKeyOf(string key) => key == NfnKey ? "k8s.plugin.opnfv.org/ovnInterfaces" : "ovnIfaceList";
 
-    /// <summary>ovn-kubernetes wrote an object under the same name, to say which address a pod had got. That asks for nothing.</summary>
+    /// <summary>ovn-kubernetes wrote an object under the same key to report a pod's address. That is not a request.</summary>
     private static bool IsOvnKubernetes(string key, string text) => key == LegacyKey && text[0] == '{';
 }

@@ -1,7 +1,7 @@
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about its interfaces, as text that is not validated yet.</summary>
-/// <param name="Addresses"><see cref="AddressesKey"/>: one address, or one of each family with a comma between them.</param>
+/// <param name="Addresses"><see cref="AddressesKey"/>: one address, or one of each family separated by a comma.</param>
 /// <param name="Mac"><see cref="MacKey"/></param>
 /// <param name="Network"><see cref="NetworkKey"/>: a virtual network's name, or <c>default</c>.</param>
 public sealed record PodAnnotations(string? Addresses, string? Mac, string? Network)
@@ -13,13 +13,13 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     public const string NetworkKey = "fabric.cni.dev/network";
 
     /// <summary>
-    /// The interface that the annotations are about: every container runtime gives this name to the first one. Further interfaces have their own
-    /// settings in runtimeConfig, and one address can't be on two interfaces.
+    /// The interface that the annotations are about: every container runtime gives this name to the first one. Secondary interfaces have their own settings in
+    /// runtimeConfig, and one address can't be on two interfaces.
     /// </summary>
     public const string Interface = "eth0";
 
     /// <summary>
-    /// The type in network attachment definitions of ovn4nfv. Where another plugin provides eth0, Multus calls this one to make all other interfaces.
+    /// The type in network attachment definitions of ovn4nfv. Where another plugin provides eth0, Multus calls this one to create all other interfaces.
     /// </summary>
     public const string SecondaryType = "ovn4nfvk8s-cni";
 
@@ -30,10 +30,10 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
 
     public bool IsUnread { get; private init; }
 
-    /// <summary>What they say of further interfaces; null if nothing.</summary>
+    /// <summary>The annotations about secondary interfaces; null if there are none.</summary>
     public InterfaceAnnotations? Interfaces { get; init; }
 
-    /// <summary>Whether nothing is said of the first interface.</summary>
+    /// <summary>Whether no annotation configures the primary interface.</summary>
     public bool IsEmpty => Addresses is null && Mac is null && Network is null;
 
     /// <summary>Fabric's annotations among the given ones. An empty one counts as missing.</summary>

@@ -5,15 +5,15 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>Reads the capabilities <c>portMappings</c> and <c>bandwidth</c> (CONVENTIONS.md of the CNI project).</summary>
-/// <remarks>A runtime passes them only to a plugin whose configuration declares them, so that another one of the list can serve them instead.</remarks>
+/// <remarks>A runtime passes them only to a plugin whose configuration declares them, so that another plugin in the list can implement them instead.</remarks>
 internal static class RuntimeConfigReader
 {
     private const string Path = "runtimeConfig.";
 
-    /// <summary>What runtimes write as burst if nobody has asked for one: 2³¹ - 1 or 2³² - 1, half a gigabyte.</summary>
+    /// <summary>The burst that runtimes pass if none was requested: 2³¹ - 1 or 2³² - 1, half a gigabyte.</summary>
     private const long NoBurst = int.MaxValue;
 
-    /// <summary>The largest packet that the kernel hands over in one piece is 64 KiB, and never passes a smaller burst.</summary>
+    /// <summary>The kernel hands over packets of up to 64 KiB, and such a packet would never pass with a smaller burst.</summary>
     private const long LeastBurstBits = 64 * 1024 * 8;
 
     /// <param name="shapesIngress">False: another plugin limits the traffic to the pod.</param>
@@ -70,7 +70,7 @@ internal static class RuntimeConfigReader
         var (rate, burst) = (Bits(direction + "Rate", 1000), Bits(direction + "Burst", 1));
         if (rate == 0)
             return burst == 0 ? null : throw new CniJsonException(Place + direction + "Rate", null, $"given with {direction}Burst, in bits per second");
-        // By default, what the rate lets pass in a tenth of a second.
+        // The default burst is a tenth of a second at the full rate.
         return new RateLimit(rate, Math.Max(burst == 0 || burst >= NoBurst ? rate / 10 : burst, LeastBurstBits));
 
         long Bits(string name, int least)

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace Fabric.Agent.Endpoints;
 
 /// <summary>One request to the admin socket.</summary>
-/// <param name="Aborted">Cancelled when the client leaves or the agent stops.</param>
+/// <param name="Aborted">Cancelled when the client disconnects or the agent stops.</param>
 public sealed record AdminRequest(HttpContext Context, CancellationToken Aborted)
 {
     public IQueryCollection Query => Context.Request.Query;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Contributes routes to the admin socket. Register it even if its feature is off, so that it can say so and can be asked of other nodes.</summary>
+/// <summary>Contributes admin routes. Register it even if its feature is off, so that it can report that and forward requests to other nodes.</summary>
 public interface IAdminRoutes
 {
     IEnumerable<AdminRoute> Routes { get; }
@@ -26,6 +26,6 @@ public sealed record AdminRoute(string Path, Func<AdminRequest, Task> Handle, pa
     /// <summary>Whether other agents keep the request open indefinitely.</summary>
     public bool IsLasting { get; init; }
 
-    /// <summary>Takes the matching requests from another route of the same path.</summary>
+    /// <summary>Selects the requests that this route handles instead of another route with the same path.</summary>
     public Predicate<AdminRequest>? When { get; init; }
 }

@@ -7,25 +7,25 @@ namespace Fabric.Agent.Endpoints;
 
 /// <summary>Serves the registered <see cref="AdminRoute"/>s on the admin socket, and forwards requests for other nodes.</summary>
 /// <remarks>No request can stop the agent: a failure is answered with an <see cref="AdminError"/> and reported to the observer.</remarks>
-/// <param name="remoting">Null if other nodes can't be asked.</param>
+/// <param name="remoting">Null if other nodes can't be queried.</param>
 public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader reader, IAdminObserver observer, AgentRemoting? remoting = null)
     : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
     private HttpSocket? _socket;
 
-    /// <summary>Answers other agents as it answers its own socket.</summary>
+    /// <summary>Serves other agents' requests with the same handler as the local socket.</summary>
     public RemoteQuestions Questions => new(HandleAsync, GetRoute);
 
     // Built at the first request, so that the agent's start does not wait for it.
     private ILookup<string, AdminRoute> Routes => field ??= sources.SelectMany(s => s.Routes).OrderBy(r => r.When is null).ToLookup(r => r.Path);
 
-    /// <summary>Listens on a unix socket with mode 0600; a file that a killed agent left is replaced.</summary>
+    /// <summary>Listens on a unix socket with mode 0600; a file left by a killed agent is replaced.</summary>
     /// <exception cref="HttpSocketException">Another process listens there, or the directory is missing or not writable.</exception>
     public async Task StartAsync(string socketPath, CancellationToken cancellationToken) =>
         _socket = await HttpSocket.ListenAsync(socketPath, HandleAsync, cancellationToken).ConfigureAwait(false);
 
-    /// <summary>Ends running answers and closes the socket.</summary>
+    /// <summary>Cancels running requests and closes the socket.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stopping.IsCancellationRequested)
@@ -33,7 +33,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         await _stopping.CancelAsync().ConfigureAwait(false);
         if (_socket is { } socket)
             await socket.DisposeAsync().ConfigureAwait(false);
-        // Don't dispose _stopping: an answer that outlives the stop's deadline still uses its token.
+        // Don't dispose _stopping: a request that outlives the shutdown timeout still uses its token.
     }
 
     private async Task HandleAsync(HttpContext context)
@@ -45,7 +45,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
-            // The client left, or the agent stops.
+            // The client disconnected, or the agent is stopping.
             context.Abort();
         }
         catch (AdminException e)
@@ -126,7 +126,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     {
         if (context.Response.HasStarted)
         {
-            // Half an answer must not look like a whole one.
+            // A truncated response must not look complete.
             context.Abort();
             return;
         }

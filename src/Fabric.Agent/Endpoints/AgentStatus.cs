@@ -11,8 +11,8 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>The node at one moment of its event loop. Immutable: any thread may read it, as long as it likes.</summary>
-/// <param name="Programmed">What Open vSwitch has confirmed.</param>
+/// <summary>A snapshot of the node, taken on the event loop. Immutable: any thread may read it at any time.</summary>
+/// <param name="Programmed">The flows that Open vSwitch has confirmed.</param>
 /// <param name="Paths">Empty where BFD is off.</param>
 /// <param name="Actors">The entities' actors.</param>
 /// <param name="ActorRestarts">How often they have failed and recovered since the agent's start.</param>
@@ -31,22 +31,22 @@ public sealed record AgentStatus(
     int ActorRestarts,
     ClusterStatus? Cluster)
 {
-    /// <summary>Why other nodes do not reach this one's address, or only with small packets; null if they do.</summary>
+    /// <summary>Why other nodes can't reach this node's address, or only with small packets; null if they can.</summary>
     public string? UnderlayFault { get; init; }
 
-    /// <summary>Which routes of others lead to addresses of the cluster's pods, and what that means; null if there are none.</summary>
+    /// <summary>Describes other programs' routes into the cluster CIDRs and their effect; null if there are none.</summary>
     public string? OthersRoutes { get; init; }
 
     /// <summary>The objects whose flows Open vSwitch refuses.</summary>
     public ImmutableArray<FlowRefusal> Refusals { get; init; } = [];
 
-    /// <summary>Null if this agent takes no part in the cluster of agents.</summary>
+    /// <summary>Null if remoting is off.</summary>
     public RemotingStatus? Remoting { get; init; }
 
-    /// <summary>How full the connection tracker is; null while that is not known.</summary>
+    /// <summary>The usage of the conntrack table; null while it is unknown.</summary>
     public ConntrackLoad? Tracker { get; init; }
 
-    /// <summary>Each adds to a peer in <c>fabric mesh</c> what a feature knows and the journal does not.</summary>
+    /// <summary>Each function adds a feature's details, which are not in the journal, to a peer in <c>fabric mesh</c>.</summary>
     public ImmutableArray<Func<PeerEntry, PeerEntry>> PeerDetails { get; init; } = [];
 
     /// <summary>The problems that features report in <c>fabric status</c>.</summary>
@@ -60,10 +60,10 @@ public sealed record AgentStatus(
     /// <summary>The depth of the deepest mailbox.</summary>
     public int MailboxDepth => Actors.Select(a => a.MailboxDepth).DefaultIfEmpty().Max();
 
-    /// <summary>The actors that take no commands.</summary>
+    /// <summary>The actors that accept no commands.</summary>
     public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StoppedBecause is not null);
 
-    /// <summary>The facts that are also known of a past moment. Answers about now and about the past are made from these.</summary>
+    /// <summary>The data that is also available for past moments. Responses about both the present and the past are built from it.</summary>
     public StateAt Now => new(At, Identity.Node, State);
 
     /// <summary>Adds problems to <see cref="Conditions"/>; null entries are skipped.</summary>
@@ -72,7 +72,7 @@ public sealed record AgentStatus(
     public AgentStatus WithObjectCondition(NodeCondition condition) => this with { ObjectConditions = ObjectConditions.Add(condition) };
 }
 
-/// <summary>Who this agent is; fixed for its life.</summary>
+/// <summary>This agent's identity; fixed for its lifetime.</summary>
 public sealed record AgentIdentity(
     NodeName Node, string Uid, long Incarnation, string Version, DateTimeOffset StartedAt);
 

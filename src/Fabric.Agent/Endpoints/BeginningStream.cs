@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Says when the first byte comes, or that none has.</summary>
+/// <summary>Invokes a callback before the first write, or on disposal if nothing was written.</summary>
 internal sealed class BeginningStream(Stream inner, Action begin) : WriteOnlyStream
 {
     private bool _hasBegun;

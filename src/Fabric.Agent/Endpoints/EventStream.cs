@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Writes the answer to a query for events, one line for each event. With follow=true it does not end.</summary>
+/// <summary>Writes the response to an event query, one line for each event. With follow=true it does not end.</summary>
 public sealed class EventStream(INodeJournal journal, EventCatalog catalog, EventQuery query, EventFilter filter)
 {
     private const int FlushBytes = 16 * 1024;
@@ -18,12 +18,12 @@ public sealed class EventStream(INodeJournal journal, EventCatalog catalog, Even
         using var following = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            // Follow before the end of the journal is read, so that no event falls between the past and the feed.
+            // Follow before the end of the journal is read, so that no event is lost between the history and the live feed.
             var feed = query.Follow ? journal.Follow(following.Token) : null;
             var through = journal.LastOrdering;
             var past = new EventReader(journal, query, filter).ReadAsync(through, cancellationToken);
             await using var events = past.GetAsyncEnumerator(cancellationToken);
-            // The first event decides whether this is an answer or an error, so it is read before the headers are sent.
+            // The first event decides whether the response is a success or an error, so it is read before the headers are sent.
             var any = await events.MoveNextAsync();
             response.ContentType = "application/x-ndjson";
             await response.StartAsync(cancellationToken);

@@ -7,8 +7,8 @@ namespace Fabric.Agent.Endpoints;
 
 /// <summary>Answers Kubernetes' probes: <c>/startupz</c>, <c>/readyz</c>, <c>/healthz</c>.</summary>
 /// <remarks>
-/// Liveness asks one thing, whether the event loop turns: a restart of the agent repairs neither Open vSwitch nor the cluster
-/// store, and would only add to an outage of either.
+/// Liveness checks only that the event loop is responsive: a restart of the agent repairs neither Open vSwitch nor the cluster store, and would only add to an
+/// outage of either.
 /// </remarks>
 /// <param name="started">Whether the agent has recovered and answers CNI calls; any thread.</param>
 /// <param name="readiness">Called on the event loop.</param>
@@ -20,7 +20,7 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
     /// <summary>The address listened on; throws before <see cref="StartAsync"/>.</summary>
     public string Address => _socket!.Address;
 
-    /// <exception cref="HttpSocketException">The address is taken or not this machine's.</exception>
+    /// <exception cref="HttpSocketException">The address is in use or not local.</exception>
     public async Task StartAsync(IPEndPoint address, CancellationToken cancellationToken) =>
         _socket = await HttpSocket.ListenAsync(address, HandleAsync, cancellationToken).ConfigureAwait(false);
 
@@ -48,7 +48,7 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The prober left: nobody is there for an answer.
+            // The prober disconnected, so no response is needed.
             context.Abort();
         }
     }
@@ -69,8 +69,8 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
     }
 }
 
-/// <summary>Finds out whether the event loop turns: something posted to it must run within a deadline.</summary>
-/// <remarks>Any thread. At most one pulse is under way, so that asking a stuck loop again and again costs no memory.</remarks>
+/// <summary>Checks that the event loop is responsive: a callback posted to it must run within a deadline.</summary>
+/// <remarks>Any thread. At most one pulse is pending, so that repeated probes of a stuck loop use no extra memory.</remarks>
 public sealed class LoopPulse(EventLoop loop, TimeProvider time)
 {
     /// <summary>Longer than any single piece of work on the loop, and shorter than a pod's owner would wait.</summary>

@@ -28,8 +28,8 @@ public sealed class HttpSocket : IAsyncDisposable
     /// <summary>The address listened on, with the port that was chosen for port 0.</summary>
     public string Address => _server.Features.Get<IServerAddressesFeature>()!.Addresses.First();
 
-    /// <summary>Listens on a unix socket that only the agent's own user can connect to (mode 0600 from the first moment).</summary>
-    /// <exception cref="HttpSocketException">Somebody listens there, or the directory is missing or not writable.</exception>
+    /// <summary>Listens on a unix socket that only the agent's own user can connect to (mode 0600 from its creation).</summary>
+    /// <exception cref="HttpSocketException">Another process listens there, or the directory is missing or not writable.</exception>
     public static async Task<HttpSocket> ListenAsync(string path, RequestDelegate handler, CancellationToken cancellationToken)
     {
         Socket bound;
@@ -54,7 +54,7 @@ public sealed class HttpSocket : IAsyncDisposable
     }
 
     /// <summary>Listens on an address; port 0 lets the kernel choose.</summary>
-    /// <exception cref="HttpSocketException">The address is taken or not this machine's.</exception>
+    /// <exception cref="HttpSocketException">The address is in use or not local.</exception>
     public static Task<HttpSocket> ListenAsync(IPEndPoint address, RequestDelegate handler, CancellationToken cancellationToken) =>
         StartAsync(address.ToString(), o => o.Listen(address, Http1), new SocketTransportOptions(), handler, cancellationToken);
 
@@ -110,8 +110,8 @@ public sealed class HttpSocket : IAsyncDisposable
 }
 
 /// <summary>Thrown when an HTTP socket of the agent can't be opened.</summary>
-/// <param name="operation">What was attempted, with the address.</param>
-/// <param name="isTransient">Whether trying again may help: the address is taken by another process.</param>
+/// <param name="operation">The attempted operation, with the address.</param>
+/// <param name="isTransient">Whether trying again may help: the address is in use by another process.</param>
 public sealed class HttpSocketException(string operation, string message, bool isTransient, Exception inner)
     : Exception($"{operation}: {message}", inner)
 {
@@ -120,9 +120,9 @@ public sealed class HttpSocketException(string operation, string message, bool i
     public bool IsTransient { get; } = isTransient;
 }
 
-/// <summary>Receives what an operator should see of the agent's HTTP sockets. Any thread; must not block or throw.</summary>
+/// <summary>Receives the HTTP failures that an operator should see. Any thread; must not block or throw.</summary>
 public interface IAdminObserver
 {
-    /// <summary>A request was not answered as asked; the agent itself goes on.</summary>
+    /// <summary>A request failed; the agent keeps running.</summary>
     void RequestFailed(string path, Exception failure);
 }

@@ -5,11 +5,11 @@ namespace Fabric.Agent.Endpoints;
 /// <summary>Contributes conditions to <c>fabric status</c> or to the node's NodeNetwork.</summary>
 public interface IStatusSource
 {
-    /// <summary>Adds what it knows. Called on the event loop, which waits meanwhile.</summary>
+    /// <summary>Adds the source's conditions. Called on the event loop, which it blocks until it returns.</summary>
     AgentStatus AddTo(AgentStatus status);
 }
 
-/// <summary>How a feature registers that it has something to say.</summary>
+/// <summary>Registers a feature's status source.</summary>
 public static class StatusSourceRegistration
 {
     /// <typeparam name="T">Registered as a service of its own.</typeparam>

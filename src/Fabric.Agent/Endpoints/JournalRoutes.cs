@@ -50,8 +50,8 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
         }
     }
 
-    /// <summary>Sends a copy, so that the journal may change meanwhile. It is beside the journal for as long as that takes.</summary>
-    /// <remarks>There is one at a time: many could fill the disk, and then no pod could be attached.</remarks>
+    /// <summary>Sends a copy, so that the journal may change meanwhile. The copy is stored next to the journal until it has been sent.</summary>
+    /// <remarks>Only one export runs at a time: several could fill the disk, and then no pod could be attached.</remarks>
     private async Task ExportAsync(AdminRequest request)
     {
         var (path, cancellationToken) = (reader.JournalPath, request.Aborted);
@@ -62,10 +62,10 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
         var bundle = $"{path}.sent{JournalBundle.Extension}";
         try
         {
-            // An agent that was killed meanwhile has left its own.
+            // An agent that was killed during an export may have left its copy behind.
             foreach (var left in Directory.GetFiles(Path.GetDirectoryName(bundle)!, $"{Path.GetFileName(bundle)}*"))
                 File.Delete(left);
-            // The copy, and the same compressed. A full disk would keep pods from being attached.
+            // Allow for the copy and its compressed form. A full disk would prevent pods from being attached.
             var room = 3 * FeatureJournal.All.Select(own => own.PathBeside(path)).Prepend(path).Select(SymbolicLinks.Follow).Sum(f => f.Exists ? f.Length : 0);
             if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < room)
                 throw new AdminException(503, $"a copy of the journal needs {room >> 20} MiB of free space beside {path}, and there is less");

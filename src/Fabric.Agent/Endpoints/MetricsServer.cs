@@ -7,7 +7,7 @@ namespace Fabric.Agent.Endpoints;
 
 /// <summary>Answers <c>/metrics</c> on a TCP address.</summary>
 /// <remarks>
-/// A scrape is always answered. What can't be read now keeps its last value, and fabric_event_loop_responding tells whether the event loop answered.
+/// A scrape is always answered. A metric that can't be read keeps its last value, and fabric_event_loop_responding tells whether the event loop answered.
 /// </remarks>
 public sealed class MetricsServer(
     NodeReader reader, INodeJournal journal, NodeMetrics metrics, IEnumerable<IMetricSource> sources, TimeProvider time, IAdminObserver observer)
@@ -23,7 +23,7 @@ public sealed class MetricsServer(
     /// <summary>The address listened on; throws before <see cref="StartAsync"/>.</summary>
     public string Address => _socket!.Address;
 
-    /// <exception cref="HttpSocketException">The address is taken or not this machine's.</exception>
+    /// <exception cref="HttpSocketException">The address is in use or not local.</exception>
     public async Task StartAsync(IPEndPoint address, CancellationToken cancellationToken) =>
         _socket = await HttpSocket.ListenAsync(address, HandleAsync, cancellationToken).ConfigureAwait(false);
 
@@ -45,7 +45,7 @@ public sealed class MetricsServer(
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The scraper left.
+            // The scraper disconnected.
             context.Abort();
         }
         catch (Exception e)

@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>The admin socket's answers, from facts alone.</summary>
+/// <summary>Builds the admin socket's responses from status data alone.</summary>
 public static class NodeAnswers
 {
     public static StatusAnswer Status(AgentStatus status, JournalAnswer journal)

@@ -22,7 +22,7 @@ public sealed class NodeReader(EventLoop loop, INodeView view, string journalPat
         loop.RunAsync(read).WaitAsync(LoopTimeout, time, cancellationToken);
 
     /// <param name="at">The value of the parameter <c>at</c>.</param>
-    /// <exception cref="AdminException">It names no moment that the journal knows.</exception>
+    /// <exception cref="AdminException">The value is not a moment that the journal covers.</exception>
     public async Task<T> ReadPastAsync<T>(string at, Func<PastAnswers, Task<T>> read, CancellationToken cancellationToken)
     {
         if (!EventBound.TryParse(at, time.GetUtcNow(), out var bound))

@@ -7,10 +7,10 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Reads the agent's parts; made and used on the event loop.</summary>
+/// <summary>Reads the agent's parts; created and used on the event loop.</summary>
 /// <param name="readiness">Whether ADD can be served.</param>
-/// <param name="sources">What features have to say.</param>
-/// <param name="remoting">Null if this agent takes no part in the cluster of agents.</param>
+/// <param name="sources">The features' status sources.</param>
+/// <param name="remoting">Null if remoting is off.</param>
 internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
     Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IStatusSource> sources, TimeProvider time,
         AgentRemoting? remoting = null)
@@ -35,7 +35,7 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
         (status, source) => source.AddTo(status));
 }
 
-/// <summary>Gives the endpoints what they may know of the node.</summary>
+/// <summary>The endpoints' read-only view of the node.</summary>
 public interface INodeView
 {
     /// <summary>Called on the event loop; copies references only, because the loop waits meanwhile.</summary>

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Reads an operation's parameters. <see cref="Fault"/> is the first mistake in them.</summary>
+/// <summary>Reads an operation's parameters. <see cref="Fault"/> is the first error in them.</summary>
 public sealed class OperationParameters(IQueryCollection query)
 {
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);

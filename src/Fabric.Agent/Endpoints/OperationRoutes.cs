@@ -9,7 +9,7 @@ namespace Fabric.Agent.Endpoints;
 public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterOperations? operations, JournalCompaction? compaction, TimeProvider time)
     : IAdminRoutes
 {
-    /// <summary>Shorter than the command's own deadline, so that the reason arrives.</summary>
+    /// <summary>Shorter than the CLI's own timeout, so that the reason for a failure reaches the client.</summary>
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(8);
 
     public IEnumerable<AdminRoute> Routes =>
@@ -26,7 +26,7 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
         Post(AdminPaths.CompactJournal, p => compaction is null ? null : p.Retention(compaction.Usual), CompactAsync),
     ];
 
-    /// <param name="run">Called only if all parameters are valid; returns what was done.</param>
+    /// <param name="run">Called only if all parameters are valid; returns a description of the result.</param>
     private AdminRoute Post<T>(string path, Func<OperationParameters, T> parse, Func<T, CancellationToken, Task<string>> run) => new(path, async request =>
     {
         var parameters = new OperationParameters(request.Query);
@@ -51,7 +51,7 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
             };
         });
 
-    /// <summary>Compacts without a deadline. The work goes on if the client leaves.</summary>
+    /// <summary>Compacts without a deadline. The work continues if the client disconnects.</summary>
     private async Task<string> CompactAsync(Retention? wanted, CancellationToken cancellationToken) => compaction is null || wanted is null
         ? throw new AdminException(503, "this agent's journal can't be compacted")
         : (await loop.RunAsync(() => compaction.Run(wanted, CancellationToken.None)).WaitAsync(cancellationToken)).Describe();
@@ -73,6 +73,6 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
 }
 
 /// <summary>The journal's compaction, for the admin socket.</summary>
-/// <param name="Usual">The retention that holds unless the request names another one.</param>
+/// <param name="Usual">The retention that applies unless the request names another one.</param>
 /// <param name="Run">Called on the event loop.</param>
 public sealed record JournalCompaction(Retention Usual, Func<Retention, CancellationToken, Task<CompactionReport>> Run);

@@ -5,20 +5,18 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>
-/// Questions between agents, which are those of the admin socket: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> there.
-/// </summary>
+/// <summary>Requests between agents. They use the admin socket's routes: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> on that node.</summary>
 /// <param name="answer">Answers a request to this agent's own admin socket.</param>
 /// <param name="find">The GET route of a path; null if there is none.</param>
 public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string, AdminRoute?> find) : IAnswers
 {
-    /// <summary>The node and the path there that a path names; null if it names none.</summary>
+    /// <summary>Splits a path into the node's name and the path on that node; null if it names no node.</summary>
     public static (string Node, string Path)? Parse(string path) =>
         path.StartsWith(AdminPaths.Nodes, StringComparison.Ordinal) && path[AdminPaths.Nodes.Length..].Split('/', 2) is [{ Length: > 0 } node, var rest]
             ? (Uri.UnescapeDataString(node), $"/v1/{rest}")
             : null;
 
-    /// <summary>Answers another agent. What changes something is refused: it stays with the node's own admin socket.</summary>
+    /// <summary>Answers another agent. Mutating requests are refused: they are available only on the node's own admin socket.</summary>
     public async Task AnswerAsync(string question, Action<int> begin, Stream answerTo, CancellationToken cancellationToken)
     {
         var parts = question.Split('?', 2);

@@ -30,13 +30,13 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
         }
         catch (JournalException e)
         {
-            // The status is asked for when something is wrong, so it must not depend on a readable journal.
+            // The status is requested when something is wrong, so it must not depend on a readable journal.
             answer = JournalAnswers.Of(reader.JournalPath, e);
         }
         await request.WriteAsync(NodeAnswers.Status(await reader.ReadAsync(request.Aborted), answer), AdminJson.Default.StatusAnswer);
     }
 
-    /// <summary>With <c>watch=true</c>, one line now and one after each change, until the client leaves. Changes that come together are one line.</summary>
+    /// <summary>With <c>watch=true</c>, writes a line now and one after each change, until the client disconnects. A burst of changes gives one line.</summary>
     private async Task MembersAsync(AdminRequest request)
     {
         var isWatch = request.Query.Count == 1 && request["watch"] == "true";

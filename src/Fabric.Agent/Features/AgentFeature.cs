@@ -6,8 +6,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Features;
 
-/// <summary>What a feature contributes to the agent. It overrides only what it needs.</summary>
-/// <remarks>Flows and host setup follow the node's state and not only the options, so a feature that is off removes what it has left.</remarks>
+/// <summary>A feature's contributions to the agent. A feature overrides only the members that it needs.</summary>
+/// <remarks>Flows and host setup follow the node's state and not only the options, so a feature that is off removes its leftovers.</remarks>
 public abstract class AgentFeature : IOptionSource
 {
     public static IReadOnlyList<AgentFeature> All => InstalledFeatures.Of<AgentFeature>();

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Features;
 
-/// <summary>What <c>fabric-node uninstall</c> removes for a feature.</summary>
+/// <summary>The resources that <c>fabric-node uninstall</c> removes for a feature.</summary>
 public sealed record HostCleanup
 {
     /// <summary>Its nftables tables, each as <c>FAMILY NAME</c>.</summary>
@@ -14,7 +14,7 @@ public sealed record HostCleanup
     /// <summary>The link groups of its devices.</summary>
     public ImmutableArray<uint> LinkGroups { get; init; } = [];
 
-    /// <summary>Removes its addresses, routes and routing rules, and gives a sentence for each. It runs before the tables are deleted.</summary>
+    /// <summary>Removes its addresses, routes and routing rules, and returns a message for each. It runs before the tables are deleted.</summary>
     public Func<RouteNetlink, IEnumerable<string>> RemoveRoutes { get; init; } = _ => [];
 
     /// <summary>Called for each pod's port that was removed from a bridge that is not Fabric's.</summary>

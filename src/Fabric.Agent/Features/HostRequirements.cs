@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Features;
 
-/// <summary>What a feature needs of a host beside the core's requirements. <c>fabric check</c> tests it before the installation.</summary>
+/// <summary>A feature's host requirements, in addition to the core's. <c>fabric check</c> tests them before the installation.</summary>
 public sealed record HostRequirements
 {
     public static HostRequirements None { get; } = new();

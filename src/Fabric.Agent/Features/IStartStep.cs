@@ -8,7 +8,7 @@ namespace Fabric.Agent.Features;
 /// <summary>A feature's part in the agent's start, before its options are final.</summary>
 public interface IStartStep : IContribution
 {
-    /// <summary>Where the Kubernetes API is reached, given what the features know of it. Uninstalling asks too.</summary>
+    /// <summary>Locates the Kubernetes API, with the features' adjustments. The uninstaller uses it too.</summary>
     static KubernetesPlace Locate(KubernetesPlace place, RawOptions raw, TimeProvider time) =>
         InstalledFeatures.Of<IStartStep>().Aggregate(place, (known, step) => step.Adjust(known, raw, time));
 
@@ -17,12 +17,12 @@ public interface IStartStep : IContribution
     /// <summary>Whether <see cref="CompleteAsync"/> needs the Kubernetes API.</summary>
     bool UsesApi(RawOptions raw) => false;
 
-    /// <summary>Sets options from what the cluster says.</summary>
-    /// <returns>What to do once the options have proved valid. It may refuse the start with an <see cref="AgentException"/>.</returns>
+    /// <summary>Sets options from the cluster's configuration.</summary>
+    /// <returns>An action to run once the options are validated. It may refuse the start with an <see cref="AgentException"/>.</returns>
     /// <exception cref="AgentException">The agent must not start.</exception>
     Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) => Task.FromResult<Action<NodeOptions>?>(null);
 }
 
 /// <param name="Api">Null if the agent has none, or no step uses it.</param>
-/// <param name="Errors">Gets a sentence for each mistake.</param>
+/// <param name="Errors">Receives a message for each error.</param>
 public sealed record StartContext(RawOptions Raw, IKubernetesApi? Api, ICollection<string> Errors, Action<string> Report);

@@ -10,7 +10,7 @@ public sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog 
     private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _failure;
 
-    /// <param name="tryWrite">Writes what is due, and returns false after a failure.</param>
+    /// <param name="tryWrite">Performs the pending writes, and returns false after a failure.</param>
     public async Task RunAsync(Func<Task<bool>> tryWrite, CancellationToken cancellationToken)
     {
         while (true)

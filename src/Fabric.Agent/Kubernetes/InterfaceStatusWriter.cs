@@ -8,41 +8,39 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>
-/// Notes on each pod which further interfaces it has got: in the annotation that tools around ovn4nfv read, and in the one that all others read.
-/// </summary>
+/// <summary>Records each pod's secondary interfaces in two annotations: one for ovn4nfv tools, and the standard one for all other tools.</summary>
 /// <remarks>
-/// Lives on the event loop. It compares what is there with what should be, so a note that an agent could not write is written by the next one. No ADD
-/// waits for it.
+/// Lives on the event loop. It compares the actual annotations with the desired ones, so the next agent writes any that this one could not. No ADD waits for
+/// it.
 /// </remarks>
-/// <param name="state">The node's state, which says what each pod has.</param>
+/// <param name="state">The node's state, with each pod's interfaces.</param>
 public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
     private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
 
-    /// <summary>Keeps the notes until cancelled.</summary>
+    /// <summary>Keeps the annotations up to date until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
         foreach (var (pod, notes) in Missing().ToList())
         {
-            // Another pod of the same name has another uid, and refuses the patch. So does one on which Multus has written meanwhile.
+            // The patch fails for another pod of the same name, which has a different uid, and for a pod that Multus has updated meanwhile.
             var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = notes };
             if (notes.ContainsKey(InterfaceAnnotations.StatusKey) && pod.Version.Length > 0)
                 metadata["resourceVersion"] = pod.Version;
             var patch = new JsonObject { ["metadata"] = metadata };
             try
             {
-                // With the status go only metadata and status: the right to change more is not needed.
+                // The status subresource changes only metadata and status, so no broader permission is needed.
                 await api.PatchAsync(PodObject.Resource, pod.Namespace, pod.Name, new ApiPatch.Merge(Encoding.UTF8.GetBytes(patch.ToJsonString())),
                     "status", cancellationToken);
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Conflict)
             {
-                // The pod is gone, is another one, or has changed. The next look decides anew.
+                // The pod was deleted, replaced or changed. The next pass checks it again.
             }
             catch (KubernetesException e)
             {
@@ -67,7 +65,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
         }
     }
 
-    /// <summary>The annotations that are not as they should be.</summary>
+    /// <summary>The annotations that differ from their desired values.</summary>
     private static JsonObject NotesOf(InterfaceAnnotations asked, PortState first, PortState[] further)
     {
         var notes = new JsonObject();
@@ -81,7 +79,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
     private static string Text(InterfaceAnnotations asked, PortState first, IEnumerable<PortState> further)
     {
         var list = new JsonArray([.. further.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isFurther: true))]);
-        // ONAP's plugin never made the pod's first interface.
+        // ONAP's plugin never created the pod's primary interface.
         if (asked.Key == InterfaceAnnotations.NfnKey)
             list.Add(Entry(first, "*", isFurther: false));
         return list.ToJsonString();

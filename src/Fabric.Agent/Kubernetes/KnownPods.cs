@@ -13,13 +13,11 @@ public sealed class KnownPods : IKnownPods
 {
     private readonly Informer<PodObject, PodSummary> _pods;
 
-    /// <param name="jitter">
-    /// Gives a number from 0 to 1: how much longer a pause is, so that the nodes' requests do not come at the same moment.
-    /// </param>
+    /// <param name="jitter">Returns a number from 0 to 1 that lengthens a delay, so that the nodes don't send their requests at the same time.</param>
     public KnownPods(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double> jitter) =>
         _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log.Warn, jitter)
         {
-            // Each agent's start would have etcd read all pods of the cluster. A pod that is missing here is asked for at its ADD.
+            // Otherwise each agent start would make etcd read all pods of the cluster. A pod that is missing here is fetched at its ADD.
             TakesCached = true,
             Told = (key, note) =>
             {
@@ -30,13 +28,13 @@ public sealed class KnownPods : IKnownPods
 
     public Action<PodSummary>? Changed { get; set; }
 
-    /// <summary>Called on the loop with namespace and name of each pod that is no longer there.</summary>
+    /// <summary>Called on the loop with the namespace and name of each deleted pod.</summary>
     public Action<string, string>? Gone { get; set; }
 
     /// <summary>Raised when <see cref="All"/> has changed.</summary>
     public ChangeSignal Synced => _pods.Changed;
 
-    /// <summary>All of them; null until the API server has told them.</summary>
+    /// <summary>All pods of this node; null until the watch has synced.</summary>
     public IEnumerable<PodSummary>? All => _pods.HasSynced ? _pods.Objects.Values : null;
 
     public PodSummary? Find(string ns, string name) => _pods.Objects.GetValueOrDefault(new ObjectKey(ns, name));
@@ -51,7 +49,7 @@ public sealed class KnownPods : IKnownPods
     }
 }
 
-/// <summary>The pods of this node as a watch has told of them. Used on the event loop.</summary>
+/// <summary>The pods of this node as reported by a watch. Used on the event loop.</summary>
 public interface IKnownPods
 {
     /// <summary>Null if the pod has not been reported, or is gone.</summary>
@@ -64,22 +62,22 @@ public interface IKnownPods
     static ObjectQuery Query(string node) => new(FieldSelector: $"spec.nodeName={node}");
 }
 
-/// <summary>What is kept of a Pod. A node has hundreds of pods, and most of each object is not needed here.</summary>
+/// <summary>The cached fields of a Pod. A node has hundreds of pods, and most of each object is not needed here.</summary>
 /// <param name="MirrorOf">For the API's mirror of a static pod: the uid that the kubelet knows the pod by, which is the one in CNI_ARGS.</param>
 public sealed record PodSummary(string Namespace, string Name, string Uid, string? MirrorOf, PodAnnotations Annotations)
 {
     private const string MirrorKey = "kubernetes.io/config.mirror";
 
-    /// <summary>Whether it runs with an address of the pod network, and is to stay.</summary>
+    /// <summary>Whether the pod is running with an address on the pod network, and is not being deleted.</summary>
     public bool HasPodNetwork { get; init; }
 
     /// <summary>Changes with every change of the object.</summary>
     public string Version { get; init; } = "";
 
-    /// <summary>Whether its containers have ended for good.</summary>
+    /// <summary>Whether its containers have terminated permanently.</summary>
     public bool HasEnded { get; init; }
 
-    /// <summary>What policies see of it; null in tests that need none.</summary>
+    /// <summary>The pod's data for network policies; null in tests that don't need it.</summary>
     public PodInfo? Seen { get; init; }
 
     public static PodSummary Of(PodObject pod)
@@ -95,15 +93,13 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
         };
     }
 
-    /// <summary>What there is to know of a container's pod that the API does not have.</summary>
+    /// <summary>The summary of a container's pod that does not exist in the API.</summary>
     public static PodSummary Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
     {
         Seen = new PodInfo(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
     };
 
-    /// <summary>
-    /// Whether this is that very pod, and not an earlier or later one of the same name. If the runtime gives no uid, the name is enough.
-    /// </summary>
+    /// <summary>Whether this is exactly that pod, and not an earlier or later one of the same name. If the runtime gives no uid, the name is enough.</summary>
     public bool IsFor(PodRef pod) => Namespace == pod.Namespace && Name == pod.Name
         && (pod.Uid.Length == 0 || pod.Uid == Uid || pod.Uid == MirrorOf);
 }

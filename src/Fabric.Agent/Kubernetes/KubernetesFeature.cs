@@ -14,7 +14,7 @@ namespace Fabric.Agent.Kubernetes;
 
 internal static class KubernetesFeature
 {
-    /// <summary>This node's objects in the Kubernetes API: pods' annotations count, and the agent reports on its node and pods.</summary>
+    /// <summary>Registers the Kubernetes integration: pod annotations take effect, and the agent reports on its node and pods.</summary>
     public static IServiceCollection AddKubernetes(this IServiceCollection services) => services
         .AddPart(s =>
         {

@@ -14,7 +14,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>This node's side of Kubernetes: its Node object, its pods with their annotations, and Events on them.</summary>
-/// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so an API that does not answer is simply waited for.</remarks>
+/// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so it simply waits while the API is unreachable.</remarks>
 public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 {
     private readonly IKubernetesApi _api;
@@ -25,7 +25,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     private readonly PodEvents _events;
     private readonly PodAnnotationReader _annotations;
 
-    /// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+    /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     public KubernetesLink(
         IKubernetesApi api, NodeParameters node, TimeProvider time, AgentLog log, Func<double> jitter, NodeMetrics? metrics = null)
     {
@@ -41,7 +41,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     public bool BeginsAtOnce => true;
 
-    /// <summary>Where ADD finds what pods' annotations ask for.</summary>
+    /// <summary>The ADD step that reads pod annotations.</summary>
     public IAddStep Annotations => _annotations;
 
     /// <summary>This node's Node object.</summary>
@@ -58,7 +58,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     public string? Fault => _own.Fault;
 
-    /// <summary>The addresses that the Node object names now; empty while there is none.</summary>
+    /// <summary>The addresses that the Node object currently lists; empty while the object does not exist.</summary>
     public ImmutableArray<IpAddress> NamedAddresses => _own.Current is { } node ? NodeAddresses.Of(node) : [];
 
     public async Task<string?> ObjectUidAsync(CancellationToken cancellationToken)

@@ -9,9 +9,9 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>What the agent writes into the API about its node: conditions and taint of the Node, its NodeNetwork, and notes on its pods.</summary>
+/// <summary>Writes the agent's reports to the API: the Node's conditions and taint, its NodeNetwork, and status annotations on its pods.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="jitter">Gives a number from 0 to 1, a new one each time.</param>
+/// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
 internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link, NodeParameters node, Func<Readiness> readiness, NodeView view,
     Reconciler reconciler, Func<NodeState> state, TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
 {

@@ -12,19 +12,19 @@ namespace Fabric.Agent.Kubernetes;
 /// </summary>
 internal static class NetworkStatus
 {
-    /// <summary>The annotation's text for a pod whose further interfaces Fabric has made.</summary>
-    /// <param name="present">What stands there now; null if nothing.</param>
-    /// <returns>Null if nothing is to be written: it is there, or somebody else has written it.</returns>
+    /// <summary>The annotation's text for a pod whose secondary interfaces Fabric has created.</summary>
+    /// <param name="present">The annotation's current value; null if it is missing.</param>
+    /// <returns>Null if no write is needed: the annotation is up to date, or another program has written it.</returns>
     public static string? Of(string? present, PortState first, IReadOnlyCollection<PortState> further)
     {
-        // Only where the runtime itself calls Fabric for the pod's first interface, there may be no Multus.
+        // Multus can be absent only if the runtime itself calls Fabric for the pod's primary interface.
         if (first.Request!.Attachment.IfName.Value != PodAnnotations.Interface || present is not null && !Names(present, [first, .. further]))
             return null;
         var text = new JsonArray([Entry(first, isDefault: true), .. further.Select(p => Entry(p, isDefault: false))]).ToJsonString();
         return text == present ? null : text;
     }
 
-    /// <summary>Whether a text tells of all these interfaces. Multus tells only of those that it has asked for itself.</summary>
+    /// <summary>Whether a text lists all these interfaces. Multus lists only the interfaces that it requested itself.</summary>
     private static bool Names(string text, IEnumerable<PortState> ports)
     {
         try

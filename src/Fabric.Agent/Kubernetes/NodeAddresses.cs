@@ -19,7 +19,7 @@ public static class NodeAddresses
             .OfType<IpAddress>(),
     ];
 
-    /// <summary>Asks the API for those of them that are the tunnels' ends.</summary>
+    /// <summary>Gets the Node's addresses from the API, and selects the tunnel endpoints.</summary>
     /// <param name="isOwn">Whether an interface of this machine holds the address.</param>
     /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits as long as the client does.</param>
     /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>

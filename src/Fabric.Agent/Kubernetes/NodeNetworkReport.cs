@@ -6,7 +6,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Makes the status of a node's NodeNetwork from what the node knows at one moment. Pure.</summary>
+/// <summary>Builds the status of a node's NodeNetwork from a snapshot of the node. Pure.</summary>
 public static class NodeNetworkReport
 {
     private const int MaxNames = 10;
@@ -38,7 +38,7 @@ public static class NodeNetworkReport
             facts.At);
     }
 
-    /// <summary>Whether both say the same, apart from the time of the update.</summary>
+    /// <summary>Whether both are equal, apart from the time of the update.</summary>
     public static bool SaysTheSame(NodeNetworkStatus a, NodeNetworkStatus b) =>
         a.PodCIDRs.SequenceEqual(b.PodCIDRs) && a.Vteps.SequenceEqual(b.Vteps) && a.FailingPeers.SequenceEqual(b.FailingPeers)
         && a.Conditions.SequenceEqual(b.Conditions)
@@ -88,7 +88,7 @@ public static class NodeNetworkReport
         };
     }
 
-    /// <summary>Named as the conditions of a Node that has not enough memory or disk.</summary>
+    /// <summary>Named after the Node conditions for memory and disk pressure.</summary>
     private static ObjectCondition[] Tracker(AgentStatus facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
 
@@ -103,6 +103,6 @@ public static class NodeNetworkReport
         return new ObjectCondition(type, status, reason, message, last?.Status == status ? last.LastTransitionTime : Whole(at));
     }
 
-    // The API returns whole seconds. Cut the rest, so that a time that was read compares equal.
+    // The API returns whole seconds. Truncate the fraction, so that a time that was read compares equal.
     private static DateTimeOffset Whole(DateTimeOffset at) => DateTimeOffset.FromUnixTimeSeconds(at.ToUnixTimeSeconds());
 }

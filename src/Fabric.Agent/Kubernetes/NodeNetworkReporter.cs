@@ -12,16 +12,16 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Keeps this node's NodeNetwork up to date. <c>kubectl get nodenetworks</c> gives an overview of the fabric.</summary>
 /// <remarks>
-/// It is written only when something has changed, and on average at most every 30 s, so a thousand healthy nodes write nothing. It is also written when
-/// another agent has said there that this one is away (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with
-/// it. Lives on the event loop.
+/// It is written only when something has changed, and on average at most every 30 s, so a thousand healthy nodes write nothing. It is also written when another
+/// agent has marked this one as absent (<see cref="AgentAbsence"/>), so the object is watched. It belongs to the Node and is deleted with it. Lives on the
+/// event loop.
 /// </remarks>
 /// <param name="jitter">As in <see cref="OwnNode"/>.</param>
 public sealed class NodeNetworkReporter(
     IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, AgentLog log,
     Func<double>? jitter = null)
 {
-    /// <summary>People and programs wait for conditions, so this many changes of their status are written at once.</summary>
+    /// <summary>Users and programs wait for conditions, so this many changes of a condition's status are written without delay.</summary>
     private const int Burst = 5;
 
     /// <summary>Other changes wait for this time after the last write.</summary>
@@ -48,7 +48,7 @@ public sealed class NodeNetworkReporter(
         var (credit, writtenAt) = ((double)Burst, time.GetTimestamp());
         while (true)
         {
-            // The watch may bring the mark once more after the answer to it.
+            // The watch may deliver the absence mark again after it has been overwritten.
             var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSaidOf(o) && o.Metadata.ResourceVersion != _answered);
             var now = facts();
             var status = NodeNetworkReport.Of(now, node, mark?.Status ?? _written);

@@ -20,21 +20,21 @@ public sealed class NodeObjectReconciler(
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
-    /// <summary>A restart of Open vSwitch takes less.</summary>
+    /// <summary>A restart of Open vSwitch takes less time than this.</summary>
     private static readonly TimeSpan OutageGrace = TimeSpan.FromSeconds(15);
 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
 
-    /// <summary>Takes the condition off a Node object, when Fabric is removed from a machine. Another network's stays.</summary>
-    /// <returns>Whether it was there.</returns>
-    /// <exception cref="KubernetesException">The condition may still be there.</exception>
+    /// <summary>Removes the condition from a Node object when Fabric is uninstalled. A condition set by another network plugin stays.</summary>
+    /// <returns>Whether the condition existed.</returns>
+    /// <exception cref="KubernetesException">The condition may still exist.</exception>
     public static async Task<bool> RemoveAsync(IKubernetesApi api, NodeName node, CancellationToken cancellationToken)
     {
         var seen = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
         var at = seen.Status?.Conditions?.ToList().FindIndex(c => c is { Type: Condition, Reason: Up or Down }) ?? -1;
         if (at < 0)
             return false;
-        // The kubelet may have put another condition there since; the test makes the server refuse then.
+        // The kubelet may have put another condition at this index since; the test operation then makes the patch fail.
         var patch = new JsonArray(
             new JsonObject { ["op"] = "test", ["path"] = $"/status/conditions/{at}/reason", ["value"] = seen.Status!.Conditions!.Value[at].Reason },
             new JsonObject { ["op"] = "remove", ["path"] = $"/status/conditions/{at}" });
@@ -42,7 +42,7 @@ public sealed class NodeObjectReconciler(
         return true;
     }
 
-    /// <summary>Keeps the Node object like this until cancelled.</summary>
+    /// <summary>Reconciles the Node object until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var forwardedAt = time.GetTimestamp();
@@ -69,7 +69,7 @@ public sealed class NodeObjectReconciler(
             changes.Add((new ApiPatch.Strategic(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
         if (now.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)
             changes.Add((new ApiPatch.Strategic(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status", $"{Condition} is False"));
-        // Remove one taint at a time: the next look sees the new indexes of the others.
+        // Remove one taint at a time: the next pass sees the new indexes of the others.
         if (now.IsReady && startupTaint is not null && current.Spec?.Taints is { } taints
             && taints.Select((t, i) => (Taint: t, Index: i)).FirstOrDefault(t => t.Taint.Key == startupTaint) is { Taint: { } taint } at)
             changes.Add((new ApiPatch.Operations(TaintPatch(at.Index)), null, $"taint {taint.Key}:{taint.Effect} removed"));
@@ -115,7 +115,7 @@ public sealed class NodeObjectReconciler(
         });
     }
 
-    // The list may have changed since it was read; the test makes the server refuse then.
+    // The list may have changed since it was read; the test operation then makes the patch fail.
     private byte[] TaintPatch(int index) => Encode(new JsonArray(
         new JsonObject { ["op"] = "test", ["path"] = $"/spec/taints/{index}/key", ["value"] = startupTaint },
         new JsonObject { ["op"] = "remove", ["path"] = $"/spec/taints/{index}" }));

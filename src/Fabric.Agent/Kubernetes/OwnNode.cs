@@ -8,7 +8,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Follows this node's own Node object.</summary>
 /// <remarks>Lives on the event loop. It watches one object, so its cost does not grow with the cluster.</remarks>
 /// <param name="jitter">
-/// Gives a number from 0 to 1: how much longer a pause is, so that the nodes' requests do not come at the same moment. Null adds nothing.
+/// Returns a number from 0 to 1 that lengthens a delay, so that the nodes don't send their requests at the same time. Null adds no jitter.
 /// </param>
 public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double>? jitter = null)
 {
@@ -18,7 +18,7 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
     /// <summary>Raised when <see cref="Current"/> or <see cref="Fault"/> has changed.</summary>
     public ChangeSignal Changed => _informer.Changed;
 
-    /// <summary>Why the API does not answer at present, so that <see cref="Current"/> may be old; or null.</summary>
+    /// <summary>Why the API does not answer at present, so that <see cref="Current"/> may be stale; or null.</summary>
     public string? Fault => _informer.Fault?.Reason;
 
     /// <summary>The object as last reported; null if it does not exist or has not been reported yet.</summary>
@@ -31,6 +31,6 @@ public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time
         return Current!;
     }
 
-    /// <summary>Follows it until cancelled.</summary>
+    /// <summary>Watches the object until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => _informer.RunAsync(cancellationToken);
 }

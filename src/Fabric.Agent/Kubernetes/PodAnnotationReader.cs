@@ -11,7 +11,7 @@ namespace Fabric.Agent.Kubernetes;
 /// had no effect for that reason are reported later.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="ignored">Receives each pod that was attached otherwise than its annotations ask for.</param>
+/// <param name="ignored">Receives each pod whose attachment does not match its annotations.</param>
 public sealed class PodAnnotationReader(
     IKubernetesApi api, IKnownPods pods, Action<PodRef, string> ignored, TimeProvider time, AgentLog log) : IAddStep
 {
@@ -24,7 +24,7 @@ public sealed class PodAnnotationReader(
     private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _unread = [];
     private string? _fault;
 
-    /// <summary>Begins to listen to the watch.</summary>
+    /// <summary>Subscribes to the watch.</summary>
     public void Start() => pods.Changed += Heard;
 
     public async ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) =>
@@ -40,8 +40,8 @@ public sealed class PodAnnotationReader(
     }
 
     /// <summary>
-    /// The annotations of exactly this pod, or <see cref="PodAnnotations.Unread"/>. A known pod is answered at once, any other within about a second.
-    /// A pod that is gone has none.
+    /// The annotations of exactly this pod, or <see cref="PodAnnotations.Unread"/>. It returns at once for a known pod, otherwise within about a second. A pod
+    /// that is gone has none.
     /// </summary>
     public ValueTask<PodAnnotations> ReadAsync(PodRef pod, CancellationToken cancellationToken) =>
         pods.Find(pod.Namespace, pod.Name) is { } known && known.IsFor(pod)

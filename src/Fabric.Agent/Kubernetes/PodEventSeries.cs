@@ -8,14 +8,14 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>One Event object, which counts everything that happens to one pod for one reason.</summary>
 /// <remarks>
-/// The name follows from pod and reason, so a restarted agent continues the existing object. The first occurrence is written at once. Later writes
-/// follow after 30 s, 1 min, 2 min … 10 min at the earliest, however often the runtime tries.
+/// The name is derived from pod and reason, so a restarted agent continues the existing object. The first occurrence is written at once. Later writes follow
+/// after 30 s, 1 min, 2 min … 10 min at the earliest, however often the runtime tries.
 /// </remarks>
 internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset firstAt)
 {
     public const string Component = "fabric-node";
 
-    /// <summary>The API's limit for a note.</summary>
+    /// <summary>The API's limit for an Event's message.</summary>
     private const int MaxCharacters = 1024;
 
     private readonly Backoff _interval = new(TimeSpan.FromSeconds(30), TimeSpan.FromMinutes(10));
@@ -51,7 +51,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
         Message = message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…";
     }
 
-    /// <summary>Continues an existing object, made by an earlier agent or by a request of unknown outcome.</summary>
+    /// <summary>Continues an existing object, created by an earlier agent or by a request of unknown outcome.</summary>
     public void Continue(EventObject there)
     {
         Exists = true;

@@ -10,7 +10,7 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Reports pods' failed attachments as Events on the Pods, where <c>kubectl describe pod</c> shows them.</summary>
 /// <remarks>
-/// <see cref="Answered"/> may be called from any thread, and only queues; everything else lives on the event loop. If too much waits for the API
+/// <see cref="Answered"/> may be called from any thread, and only queues; everything else lives on the event loop. If too many events are waiting for the API
 /// server, the oldest events are dropped and counted.
 /// </remarks>
 /// <param name="metrics">Counts the dropped events; null counts nothing.</param>
@@ -65,7 +65,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         _wake.Set();
     }
 
-    /// <summary>Writes until cancelled; what is not written then is lost.</summary>
+    /// <summary>Writes until cancelled; events that are still unwritten then are lost.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(term => [TakeAsync(term), WriteAsync(term)], cancellationToken);
 
@@ -73,7 +73,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     {
         while (await _calls.Reader.WaitToReadAsync(cancellationToken))
         {
-            // Until the earlier failures are judged, a success may end one of them, so it must not be left out.
+            // Until the earlier failures are evaluated, a success may clear one of them, so it must not be skipped.
             _wantsSuccess = true;
             while (_calls.Reader.TryRead(out var call))
             {
@@ -98,7 +98,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         }
     }
 
-    /// <summary>The series that is to be written first, and when.</summary>
+    /// <summary>The next series to write, and when it is due.</summary>
     private (PodEventSeries? Series, TimeSpan Due) Next()
     {
         foreach (var (key, series) in _series.Where(s => s.Value.IsWritten && time.GetUtcNow() - s.Value.LastAt > Memory).ToList())
@@ -122,7 +122,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             _fault = e.Message;
             if (!e.IsTransient && e.Fault is not (ApiFault.Conflict or ApiFault.Unauthorized))
             {
-                // The event's namespace is being deleted, or the API server will never take the event.
+                // The event's namespace is being deleted, or the API server will never accept the event.
                 _series.Remove((series.Pod, series.Reason));
                 metrics?.PodEventDropped();
                 return;

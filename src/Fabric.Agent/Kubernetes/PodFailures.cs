@@ -2,11 +2,11 @@ using Fabric.Agent.CniServer;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Decides which failed calls are worth an Event, and forgets failures that have passed.</summary>
+/// <summary>Decides which failed calls are worth an Event, and forgets resolved failures.</summary>
 /// <remarks>
 /// <para>
-/// A failed ADD is worth one at once. "Try again later" (11) is worth one only if no ADD of the pod has succeeded for <see cref="Patience"/>: an
-/// agent or an Open vSwitch that starts takes seconds, and the runtime tries again by itself.
+/// A failed ADD is worth one at once. "Try again later" (11) is worth one only if no ADD of the pod has succeeded for <see cref="Patience"/>: the agent and
+/// Open vSwitch take seconds to start, and the runtime retries automatically.
 /// </para>
 /// <para>A failed DEL is worth one if the runtime has been repeating it for <see cref="DetachPatience"/>.</para>
 /// </remarks>
@@ -19,21 +19,21 @@ internal sealed class PodFailures
 
     public static TimeSpan DetachPatience { get; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>A call that was not repeated for this long has been given up. The next failure is a new one.</summary>
+    /// <summary>A call that was not repeated for this long counts as abandoned. The next failure is a new one.</summary>
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
 
     private const int MaxTroubles = 1024;
 
     private readonly OrderedDictionary<(bool IsAdd, string Key), (TimeSpan Since, TimeSpan Last)> _troubles = [];
 
-    /// <summary>Whether a success would end a known failure.</summary>
+    /// <summary>Whether a success would clear a known failure.</summary>
     public bool Any => _troubles.Count > 0;
 
     /// <param name="now">Monotonic.</param>
     /// <returns>The event's reason and message; null if there is nothing to report.</returns>
     public (string Reason, string Message)? Judge(PodCall call, TimeSpan now)
     {
-        // The runtime makes a new container for each ADD of a pod, but repeats a DEL for the same container.
+        // The runtime creates a new container for each ADD of a pod, but repeats a DEL for the same container.
         var key = (call.IsAdd, call.IsAdd ? $"{call.Pod.Uid}/{call.Pod}" : call.Container);
         if (call.Code == 0)
         {

@@ -6,18 +6,18 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Names the pods that have run since before this agent was installed: nothing forwards for them, and only a new pod gets a network.</summary>
+/// <summary>Lists the pods that predate this agent's installation. Their traffic is not forwarded, and they must be recreated to get a network.</summary>
 /// <remarks>
-/// An uninstallation by force leaves such pods, and so does another network plugin. They are looked for once. Later on, the API server shows each pod for a
-/// moment after it was detached. Lives on the event loop.
+/// A forced uninstall leaves such pods, and so does another network plugin. They are searched for only once, because later the API server briefly shows each
+/// pod after it was detached. Lives on the event loop.
 /// </remarks>
-/// <param name="pods">Those of this node; null until the API server has told them.</param>
+/// <param name="pods">The pods of this node; null until the watch has synced.</param>
 public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog log) : IAgentPart, IStatusSource
 {
     private ImmutableArray<PodSummary> _found;
     private bool _hasBegun;
 
-    /// <summary>Until it runs, the state may lack attachments.</summary>
+    /// <summary>Before this part runs, the state may lack attachments.</summary>
     public Task RunAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true;
@@ -29,8 +29,8 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog
             ? status.WithConditions(message).WithObjectCondition(new("PodsLeftBehind", true, "NotAttached", message))
             : status;
 
-    /// <summary>Those that nobody has deleted yet, as NAMESPACE/NAME.</summary>
-    /// <param name="attached">The pods that the agent has attached, all of them: it must have recovered.</param>
+    /// <summary>The affected pods that have not been deleted yet, as NAMESPACE/NAME.</summary>
+    /// <param name="attached">All pods that the agent has attached. The agent must have finished its recovery.</param>
     public ImmutableArray<string> Names(IEnumerable<PodRef> attached)
     {
         if (pods() is not { } there)
@@ -50,7 +50,7 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog
         return [.. _found.Select(p => $"{p.Namespace}/{p.Name}")];
     }
 
-    /// <summary>What an operator is told of them; null if there are none.</summary>
+    /// <summary>The message about these pods for the operator; null if there are none.</summary>
     public static string? Sentence(ImmutableArray<string> names) => names.IsEmpty ? null
         : $"these pods are older than the agent's installation and have no network: {string.Join(", ", names.Take(10))}"
             + $"{(names.Length > 10 ? $" and {names.Length - 10} more" : "")}; recreate them";

@@ -32,7 +32,7 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
         {
             try
             {
-                // kubectl describe finds a Node's Events by its name as the uid too.
+                // kubectl describe also finds a Node's Events if the uid is the Node's name.
                 var about = (kinds.FirstOrDefault(k => k.Kind == refusal.Kind) is { } kind ? await kind.FindAsync(api, refusal, cancellationToken) : null)
                     ?? new InvolvedObject("v1", "Node", node.Value, null, node.Value);
                 await FaultEvent.WriteAsync(api, node, about, Reason, $"On node {node}, {refusal}", time.GetUtcNow(), cancellationToken);
@@ -49,8 +49,8 @@ internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<Immu
     }
 }
 
-/// <summary>A kind of object that flows are made for, so that it gets the Event if they are refused. Features register theirs.</summary>
-/// <param name="FindAsync">Gives null if the object is gone.</param>
+/// <summary>A kind of object that has flows, and gets an Event if they are refused. Features register their own kinds.</summary>
+/// <param name="FindAsync">Returns null if the object is gone.</param>
 public sealed record RefusableKind(string Kind, Func<IKubernetesApi, FlowRefusal, CancellationToken, Task<InvolvedObject?>> FindAsync)
 {
     public static RefusableKind Of<T>(ResourceKind<T> kind)
@@ -58,7 +58,7 @@ public sealed record RefusableKind(string Kind, Func<IKubernetesApi, FlowRefusal
     {
         try
         {
-            // The agent may list all of these kinds, but not get all.
+            // The agent has permission to list all of these kinds, but not to get all of them.
             var named = new ObjectQuery(refusal.Namespace, FieldSelector: $"metadata.name={refusal.Name}");
             var page = await api.ListAsync(kind, named, 1, null, null, cancellationToken);
             return page.Items is [var found, ..] ? new InvolvedObject(kind.ApiVersion, kind.Kind, refusal.Name, refusal.Namespace, found.Metadata.Uid) : null;

@@ -16,9 +16,9 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
     private Task _last = Task.CompletedTask;
 
     /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
-    /// <param name="isAffected">Selects the attachments on Fabric's bridge that follow.</param>
+    /// <param name="isAffected">Selects the attachments on Fabric's bridge that get the new MTU.</param>
     /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
-    /// <exception cref="KernelException">The kernel refuses.</exception>
+    /// <exception cref="KernelException">The kernel rejects the change.</exception>
     public async Task<bool> ChangeAsync(int fromBytes, int toBytes, Func<PortEvent.AttachmentRequested, bool> isAffected, CancellationToken cancellationToken)
     {
         if (fromBytes == toBytes)

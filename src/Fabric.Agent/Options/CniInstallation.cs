@@ -6,13 +6,13 @@ namespace Fabric.Agent.Options;
 /// <param name="Binary">The <c>fabric-cni</c> to copy.</param>
 /// <param name="BinDir">The runtime's plugin directory; null installs no binary.</param>
 /// <param name="ConfDir">The runtime's configuration directory; null installs no configuration.</param>
-/// <param name="ConfName">The configuration's file name. Runtimes take the first file by name.</param>
+/// <param name="ConfName">The configuration's file name. Runtimes use the first file by name.</param>
 /// <param name="HasCompatibilityNames">
 /// Whether to install the binary also under the plugin names that configurations of ovs-cni and Linen use.
 /// </param>
 public sealed record CniInstallation(string Binary, string? BinDir, string? ConfDir, string ConfName, bool HasCompatibilityNames)
 {
-    /// <summary>A directory with plugins of others to install where the runtime's directory has none of that name; it may be missing.</summary>
+    /// <summary>A directory of third-party plugins, each installed unless the runtime's directory has one of that name. It may not exist.</summary>
     public string? OthersDir { get; init; }
 
     /// <summary>The binary's paths on the host.</summary>

@@ -16,7 +16,7 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
     public static IEnumerable<string> WantedBy(RawOptions raw) => ClusterCidrDetector.Options.Where(name => raw.Text(name) == ClusterCidrDetector.Auto);
 
     /// <summary>Sets each option that the cluster has a value for, or had one for at an earlier start.</summary>
-    /// <returns>Why the API server could not be asked; null if it answered.</returns>
+    /// <returns>Why the API server could not be queried; null if it answered.</returns>
     public async Task<string?> ApplyAsync(IKubernetesReader api, TimeProvider time, CancellationToken cancellationToken)
     {
         var known = _last.TryRead(out var remembered) ? remembered : [];

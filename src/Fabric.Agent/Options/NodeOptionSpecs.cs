@@ -77,7 +77,7 @@ public static class NodeOptionSpecs
 /// </param>
 public sealed record OptionSpec(string Name, string Value, string Help, string? Default, string? DefaultText = null)
 {
-    /// <summary>Whether <c>fabric-node uninstall</c> takes it too.</summary>
+    /// <summary>Whether <c>fabric-node uninstall</c> also accepts the option.</summary>
     public bool IsForUninstall { get; init; }
 
     public string Flag => $"--{Name}";

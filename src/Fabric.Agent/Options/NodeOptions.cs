@@ -11,7 +11,7 @@ namespace Fabric.Agent.Options;
 /// <summary>The agent's options, checked.</summary>
 public sealed record NodeOptions
 {
-    /// <summary>Of remoting, unless the option names another one.</summary>
+    /// <summary>The default TCP port for remoting.</summary>
     public const int RemotingPort = 9442;
 
     private ImmutableDictionary<Type, object> OfFeatures { get; init; } = ImmutableDictionary<Type, object>.Empty;
@@ -54,7 +54,7 @@ public sealed record NodeOptions
     /// <summary>The key of the taint to remove; null removes none.</summary>
     public required string? StartupTaint { get; init; }
 
-    /// <summary>For whom the node's flows translate connections to Services. A feature that replaces kube-proxy sets it.</summary>
+    /// <summary>The clients whose Service connections the node's flows translate. A feature that replaces kube-proxy sets it.</summary>
     public ServiceScope Services { get; init; }
 
     /// <summary>ADDRESS:PORT of each sFlow collector.</summary>
@@ -62,7 +62,7 @@ public sealed record NodeOptions
 
     public required Vni Vni { get; init; }
 
-    /// <summary>Null: the underlay's less the encapsulation.</summary>
+    /// <summary>Null: the underlay's MTU minus the encapsulation overhead.</summary>
     public required int? MtuBytes { get; init; }
 
     public required InterfaceName Bridge { get; init; }
@@ -86,7 +86,7 @@ public sealed record NodeOptions
 
     public required IPEndPoint? HealthAddress { get; init; }
 
-    /// <summary>Whether this agent takes part in the cluster of agents.</summary>
+    /// <summary>Whether this agent joins the agents' Akka cluster.</summary>
     public required bool UsesRemoting { get; init; }
 
     /// <summary>Null: <see cref="RemotingPort"/> of the underlay address.</summary>
@@ -96,10 +96,10 @@ public sealed record NodeOptions
 
     public required TimeSpan LeaseDuration { get; init; }
 
-    /// <summary>Null if silence alone removes no node.</summary>
+    /// <summary>Null if a node is never removed just for being unreachable.</summary>
     public required TimeSpan? RemovalAfter { get; init; }
 
-    /// <summary>How long all nodes must have run a new release before its upgrade is final; null: until an operator says so.</summary>
+    /// <summary>How long all nodes must have run a new release before its upgrade is finalized; null if only an operator finalizes it.</summary>
     public required TimeSpan? FinalizeAfter { get; init; }
 
     public required TimeSpan Quarantine { get; init; }
@@ -109,12 +109,12 @@ public sealed record NodeOptions
     /// <summary>How often the bridge's flows are read and compared even if nothing has happened.</summary>
     public required TimeSpan AuditInterval { get; init; }
 
-    /// <summary>Whether the paths to peers are watched by BFD.</summary>
+    /// <summary>Whether the paths to peers are monitored with BFD.</summary>
     public required bool UsesBfd { get; init; }
 
     public required LogLevel LogLevel { get; init; }
 
-    /// <summary>Whether the node tries to reach peers without encapsulation. It does not while a feature wraps the tunnels.</summary>
+    /// <summary>Whether the node tries to reach peers without encapsulation. It does not while a feature encapsulates the tunnel traffic.</summary>
     public bool RoutesDirectly { get => field && OuterEncapsulation is null; init; }
 
     /// <summary>Whether some nodes run another network plugin. A feature that reaches them sets it.</summary>
@@ -123,7 +123,7 @@ public sealed record NodeOptions
     /// <summary>Whether those nodes drop tunnel packets over IPv6 that have no UDP checksum.</summary>
     public bool NeedsTunnelChecksums { get; init; }
 
-    /// <summary>What wraps the overlay's packets once more; null if nothing does.</summary>
+    /// <summary>The additional encapsulation around the overlay's packets; null if there is none.</summary>
     public IEncapsulation? OuterEncapsulation => OfFeatures.Values.OfType<IEncapsulation>().SingleOrDefault(outer => outer.IsOn);
 
     /// <summary>A feature's options.</summary>

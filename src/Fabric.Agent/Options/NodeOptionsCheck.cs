@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>Turns texts into <see cref="NodeOptions"/>, and reports all mistakes together.</summary>
+/// <summary>Parses text values into <see cref="NodeOptions"/>, and reports all errors together.</summary>
 public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
 {
     private readonly OptionValues _values = new(raw, errors);
@@ -213,7 +213,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
     private string OvsDb()
     {
         var text = raw.Text("ovs-db")!;
-        // ovsdb-server resolves a relative path against its own run directory, we against our working directory.
+        // ovsdb-server resolves a relative path against its own run directory, the agent against its working directory.
         if (!text.StartsWith("unix:/", StringComparison.Ordinal))
             errors.Add($"{raw.Source("ovs-db")}: '{text}' must be unix: and an absolute path");
         return text;
@@ -222,7 +222,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
     private LogLevel Level()
     {
         var text = raw.Text("log-level")!;
-        // Enum.TryParse takes numbers too, also such as are no level.
+        // Enum.TryParse also accepts numbers, even those that are not a valid level.
         if (text.All(char.IsAsciiLetter) && Enum.TryParse<LogLevel>(text, ignoreCase: true, out var level) && level != LogLevel.None)
             return level;
         errors.Add($"{raw.Source("log-level")}: '{text}' is not one of trace, debug, information, warning, error, critical");

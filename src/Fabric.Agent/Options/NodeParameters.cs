@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>The parameters that follow from the options and this machine alone, before the cluster is heard.</summary>
+/// <summary>The parameters that depend only on the options and this machine, and are known before the cluster is contacted.</summary>
 public sealed record NodeParameters(
     NodeOptions Options, string NodeUid, ImmutableArray<IpAddress> Vteps, int MtuBytes, string BootId, string Version)
 {
@@ -17,7 +17,7 @@ public sealed record NodeParameters(
 
     public static InterfaceName TunnelPort { get; } = new("fabric-tunnel");
 
-    /// <summary>After so many events an entity's stream in the node's journal gets a snapshot.</summary>
+    /// <summary>The number of events after which an entity's stream in the node's journal gets a snapshot.</summary>
     public int SnapshotEvery { get; init; } = HostOptions.DefaultSnapshotEvery;
 
     /// <inheritdoc cref="BridgeEvent.BridgeConfigured.SetsTunnelSource"/>
@@ -32,7 +32,7 @@ public sealed record NodeParameters(
     public PodMtu Mtu => new(Options, Vteps);
 
     /// <summary>The bridge's configuration for these pod CIDRs.</summary>
-    /// <param name="clusterCidrs">All pods' addresses, as the cluster has them.</param>
+    /// <param name="clusterCidrs">The CIDRs of all pods, as recorded by the cluster.</param>
     public BridgeEvent.BridgeConfigured BridgeFor(ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs) => new(
         Options.Bridge.Value,
         Options.DatapathType,
@@ -55,7 +55,7 @@ public sealed record NodeParameters(
         SetsTunnelSource = SetsTunnelSource, HasTunnelChecksums = Options.NeedsTunnelChecksums && Vteps.Any(v => v.IsV6),
     };
 
-    /// <summary>From the node's uid, so it is the same after every restart.</summary>
+    /// <summary>Derived from the node's uid, so it is the same after every restart.</summary>
     public MacAddress GatewayMac => MacAddress.LocallyAdministered(
         BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"gateway of {NodeUid}"))) & 0xFFFF_FFFF_FFFFUL);
 

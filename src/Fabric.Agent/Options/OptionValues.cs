@@ -7,12 +7,12 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>Reads an option as a value of a common type. An invalid one adds a sentence to the errors, and gives a placeholder.</summary>
+/// <summary>Reads an option as a value of a common type. An invalid value adds an error message and returns a placeholder.</summary>
 public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
 {
     public RawOptions Raw => raw;
 
-    /// <summary>Reports a problem with an option, after the place that its value came from.</summary>
+    /// <summary>Reports a problem with an option, prefixed with the source of its value.</summary>
     public void Fail(string name, string problem) => errors.Add($"{raw.Source(name)}: {problem}");
 
     /// <summary>Reports an option that is set although the agent has no Kubernetes API.</summary>
@@ -134,7 +134,7 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
         if (seconds > 0
             && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
         {
-            // Compare as numbers: a TimeSpan can't hold more than some ten million days.
+            // Compare as numbers: a TimeSpan can't hold more than about ten million days.
             if (number * seconds >= least.TotalSeconds && number * seconds <= most.TotalSeconds)
                 return TimeSpan.FromSeconds(number * seconds);
         }

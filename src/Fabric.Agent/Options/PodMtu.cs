@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>A feature's options that wrap the overlay's packets once more.</summary>
+/// <summary>The options of a feature that adds another encapsulation around the overlay's packets.</summary>
 public interface IEncapsulation
 {
     bool IsOn { get; }
@@ -11,7 +11,7 @@ public interface IEncapsulation
     /// <summary>For messages.</summary>
     string Name { get; }
 
-    /// <summary>The largest packet of the overlay that fits a path afterwards.</summary>
+    /// <summary>The largest overlay packet that fits a path after this encapsulation.</summary>
     int MaxPayloadBytes(int pathMtuBytes, ImmutableArray<IpAddress> vteps);
 }
 
@@ -21,24 +21,24 @@ public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
     /// <summary>RFC 8200, section 5.</summary>
     public const int MinIpv6Bytes = 1280;
 
-    /// <summary>What wraps a pod's packet, in words.</summary>
+    /// <summary>Describes the encapsulation of a pod's packet.</summary>
     public string Encapsulation => Names.Of(options.Overlay) + (options.OuterEncapsulation is { } outer ? $" and {outer.Name}" : "");
 
     private int OverlayBytes => (vteps.Any(a => a.IsV6) ? 20 : 0) + (options.Overlay == OverlayKind.Gre ? 42 : 50);
 
-    /// <summary>The largest packet of a pod that fits a path in the tunnel alone.</summary>
+    /// <summary>The largest pod packet that fits a path with the tunnel's encapsulation only.</summary>
     public int InTunnel(int pathMtuBytes) => pathMtuBytes - OverlayBytes;
 
     /// <summary>The same with the outer encapsulation too, if there is one.</summary>
     public int Through(int pathMtuBytes) => InTunnel(options.OuterEncapsulation?.MaxPayloadBytes(pathMtuBytes, vteps) ?? pathMtuBytes);
 
-    /// <summary>The size in the tunnel of a pod's packet.</summary>
+    /// <summary>The size of a pod's packet after the tunnel's encapsulation.</summary>
     public int TunnelPacketBytes(int podBytes) => podBytes + OverlayBytes;
 
     /// <summary>The MTU of pods whose packets are not encapsulated.</summary>
     public int Direct(int tunnelMtuBytes) => options.MtuBytes ?? TunnelPacketBytes(tunnelMtuBytes);
 
-    /// <summary>By how much the tunnel's MTU must be lowered for an outer encapsulation. An MTU that the options name already fits.</summary>
+    /// <summary>By how much the tunnel's MTU must be lowered for an outer encapsulation. An MTU set in the options already fits.</summary>
     public int ReserveFor(IEncapsulation outer, int tunnelMtuBytes, bool hasIpv6Pods)
     {
         var fitting = InTunnel(outer.MaxPayloadBytes(TunnelPacketBytes(tunnelMtuBytes), vteps));

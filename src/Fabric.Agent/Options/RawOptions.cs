@@ -3,14 +3,14 @@ using System.CommandLine;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>The options as text, each with where it came from.</summary>
+/// <summary>The options as text, each with its source.</summary>
 public sealed class RawOptions
 {
     private readonly Dictionary<string, (string Text, string Source, bool IsDefault)> _values = new(StringComparer.Ordinal);
 
     /// <summary>Reads the command line, this process's environment, and the YAML file that either names.</summary>
-    /// <param name="flags">By the options' names.</param>
-    /// <param name="errors">Gets a sentence for a file that can't be read and, with <paramref name="refusesUnknown"/>, for each unknown key.</param>
+    /// <param name="flags">Keyed by option name.</param>
+    /// <param name="errors">Receives a message for a file that can't be read and, with <paramref name="refusesUnknown"/>, for each unknown key.</param>
     public static RawOptions Read(
         ParseResult parsed, IReadOnlyDictionary<string, Option<string?>> flags, string? file, ICollection<string> errors, bool refusesUnknown)
     {
@@ -21,8 +21,8 @@ public sealed class RawOptions
         return Merge(given, environment, yaml, file ?? "", refusesUnknown ? errors : []);
     }
 
-    /// <summary>Merges flags over environment over YAML over defaults. Unknown keys are errors: a typing error must not pass.</summary>
-    /// <param name="errors">Gets a sentence for each key that is not an option.</param>
+    /// <summary>Merges flags over environment over YAML over defaults. Unknown keys are errors: a typo must not go unnoticed.</summary>
+    /// <param name="errors">Receives a message for each key that is not an option.</param>
     public static RawOptions Merge(
         IReadOnlyDictionary<string, string> flags,
         IReadOnlyDictionary<string, string> environment,
@@ -57,13 +57,13 @@ public sealed class RawOptions
     public string Source(string name) =>
         _values.TryGetValue(name, out var value) ? value.Source : NodeOptionSpecs.Named(name).Flag;
 
-    /// <summary>Whether nobody has set the option.</summary>
+    /// <summary>Whether the option was not set explicitly.</summary>
     public bool IsDefault(string name) => !_values.TryGetValue(name, out var value) || value.IsDefault;
 
     public void Set(string name, string text, string source) =>
         _values[name] = (Keyword(NodeOptionSpecs.Named(name).Value, text), source, false);
 
-    /// <summary>A keyword in any letter case as the option spells it; any other text as it is.</summary>
+    /// <summary>Normalizes a keyword in any letter case to the option's spelling. Any other text is returned unchanged.</summary>
     /// <param name="syntax">As in the help: keywords in lower case and placeholders in upper case, separated by bars.</param>
     private static string Keyword(string syntax, string text) =>
         syntax.Split('|').FirstOrDefault(word => !word.Any(char.IsAsciiLetterUpper) && word.Equals(text, StringComparison.OrdinalIgnoreCase)) ?? text;

@@ -11,35 +11,35 @@ using Fabric.Remoting;
 
 namespace Fabric.Agent.Remoting;
 
-/// <summary>This agent's part in the cluster of agents: one Akka cluster by which they see and ask each other.</summary>
+/// <summary>This agent's side of the Akka cluster through which the agents monitor and query each other.</summary>
 /// <remarks>
-/// Nothing that a pod needs depends on it: whatever fails here is reported, and tried again. It runs off the event loop, with a connection to the store
-/// of its own. Any thread may read it.
+/// Pod networking does not depend on it: any failure here is reported and retried. It runs off the event loop, with its own connection to the store. Any thread
+/// may read it.
 /// </remarks>
-/// <param name="placement">Is told which agents are fit to run the singletons.</param>
-/// <param name="heard">Is told whose agents are heard of.</param>
-/// <param name="changes">Is raised when <see cref="Read"/> would tell something new.</param>
+/// <param name="placement">Receives the agents that are eligible to run the singletons.</param>
+/// <param name="heard">Receives the agents that are reachable.</param>
+/// <param name="changes">Raised when the result of <see cref="Read"/> changes.</param>
 public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents heard, ChangeSignal changes,
     TimeProvider time, AgentLog log)
 {
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(5);
 
-    /// <summary>An agent joins within seconds, unless another one's death has to be noticed first.</summary>
+    /// <summary>An agent joins within seconds, unless another agent's failure has to be detected first.</summary>
     private static readonly TimeSpan JoinsTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>
-    /// All members must have seen that one leaves: up to 8 s with 20 of them. They can't while a dead one is not judged. systemd and Kubernetes end the
-    /// agent after 30 s, and it has more to do than this.
+    /// All members must see that an agent leaves, which takes up to 8 s with 20 members. They can't while a dead member is not yet marked down. systemd and
+    /// Kubernetes kill the agent after 30 s, and its shutdown has other steps too.
     /// </summary>
     private static readonly TimeSpan LeavesTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>An agent that can't go on does not wait for the others.</summary>
+    /// <summary>An agent that can't continue does not wait for the others.</summary>
     private static readonly TimeSpan EndsTimeout = TimeSpan.FromMilliseconds(700);
 
-    /// <summary>After that an agent that has not joined since its start is on its own, as others are that have lost the rest.</summary>
+    /// <summary>After this time, an agent that has not joined since its start counts as cut off, like an agent that has lost contact.</summary>
     private static readonly TimeSpan MeetsTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>One that has lost the others comes back in a new actor system, if it can.</summary>
+    /// <summary>An agent that has lost contact with the others rejoins with a new actor system, if it can.</summary>
     private static readonly TimeSpan ReturnsTimeout = TimeSpan.FromSeconds(15);
 
     private const int MaxNames = 10;
@@ -49,7 +49,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private volatile AgentCluster? _cluster;
     private volatile string? _trouble;
 
-    /// <summary>Whether no other agent is reached, or few of many: nobody will answer.</summary>
+    /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
     public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsTimeout);
 
     public RemotingStatus Read()
@@ -62,10 +62,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         };
     }
 
-    /// <summary>Takes part, and returns when this agent has left the others.</summary>
-    /// <param name="answers">Answers the other agents' questions.</param>
-    /// <param name="leave">Leaves in good order, which takes seconds.</param>
-    /// <param name="cancellationToken">Ends it within a second.</param>
+    /// <summary>Participates in the Akka cluster, and returns when this agent has left it.</summary>
+    /// <param name="answers">Handles the other agents' requests.</param>
+    /// <param name="leave">Triggers a graceful leave, which takes seconds.</param>
+    /// <param name="cancellationToken">Stops it within a second.</param>
     public async Task RunAsync(IAnswers answers, CancellationToken leave, CancellationToken cancellationToken)
     {
         using var asked = CancellationTokenSource.CreateLinkedTokenSource(leave, cancellationToken);
@@ -94,12 +94,12 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
     }
 
-    /// <summary>Asks another agent, and copies its answer.</summary>
+    /// <summary>Sends a request to another agent, and copies its response.</summary>
     /// <param name="underlay">
-    /// The node's own address. An agent without a seat is no member, and is asked there at this agent's port; null if it is not known.
+    /// The node's underlay address; null if unknown. A cluster client is not a member, so it is contacted there, on the same port as this agent's.
     /// </param>
-    /// <param name="begin">Called once before the first byte is written, with the status as in HTTP.</param>
-    /// <exception cref="IOException">It can't be asked, or does not answer; the message is for the operator.</exception>
+    /// <param name="begin">Called once before the first byte is written, with the HTTP status code.</param>
+    /// <exception cref="IOException">The agent can't be contacted, or does not answer; the message is for the operator.</exception>
     public async Task AskAsync(
         NodeName node, IPAddress? underlay, string question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
     {
@@ -116,11 +116,11 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     /// <summary>
-    /// Asks the agent with the singletons. An agent without a seat asks a member instead, which passes on what it knows, so that no agent has thousands of
-    /// others to answer.
+    /// Sends a request to the leader. A cluster client sends it to a member instead, which relays its own data, so that no agent has to serve thousands of
+    /// others.
     /// </summary>
-    /// <param name="question">Gets whether the agent with the singletons is asked.</param>
-    /// <exception cref="IOException">Nobody can be asked, or the agent does not answer; the message is for the operator.</exception>
+    /// <param name="question">Builds the request. Its argument is whether the request goes to the leader.</param>
+    /// <exception cref="IOException">No agent can be contacted, or the agent does not answer; the message is for the operator.</exception>
     public async Task AskForAllAsync(
         NodeName? holder, Func<bool, string> question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
     {
@@ -149,7 +149,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
     }
 
-    /// <summary>The agents notice that one of them is silent before whoever waits for its next word does.</summary>
+    /// <summary>The Akka cluster detects an unreachable agent sooner than a caller that is waiting for its response.</summary>
     private static async Task CancelWhenSilentAsync(AgentCluster cluster, NodeName node, CancellationTokenSource silent)
     {
         try
@@ -220,7 +220,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         while (true)
         {
             var seen = cluster.StatusChanged.Count;
-            // One that leaves sees nobody at last. It must not take that for its turn.
+            // A leaving agent eventually sees no candidates. It must not take that as its turn to become the leader.
             if (!leave.IsCancellationRequested || !cluster.Candidates.IsEmpty)
             {
                 if (cluster.Status.IsUp)
@@ -234,10 +234,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
     }
 
-    /// <summary>After a cut one agent may be up all by itself, and the others can't join it.</summary>
+    /// <summary>After a partition, one agent may be up in a cluster of its own, which the others can't join.</summary>
     private static bool HasContact(AgentCluster cluster) => cluster.IsHeard && (cluster.Members.Length != 1 || cluster.Status.Apart.IsEmpty);
 
-    /// <summary>Why there is no contact with the others, once it should be there.</summary>
+    /// <summary>Why there is no contact with the other agents, once the grace period has passed.</summary>
     private string? Fault(AgentCluster? cluster)
     {
         if (cluster is null)
@@ -263,7 +263,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         changes.Raise();
     }
 
-    /// <summary>Akka's own log also tells of peers that restart, with their stack: it is for whoever looks for a fault of Akka's.</summary>
+    /// <summary>Akka's own log also reports peers that restart, with stack traces, so it is only useful for debugging Akka.</summary>
     private void Log(LogEvent e)
     {
         log.Debug($"remoting: {e.LogLevel()} {e.Message}");

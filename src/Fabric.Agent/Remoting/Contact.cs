@@ -1,13 +1,13 @@
 namespace Fabric.Agent.Remoting;
 
-/// <summary>Since when this agent has had no contact with the others. Any thread may use it.</summary>
+/// <summary>Tracks how long this agent has had no contact with the others. Any thread may use it.</summary>
 internal sealed class Contact(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private long? _lostAt = time.GetTimestamp();
     private bool _wasThere;
 
-    /// <summary>Null while there is contact; else since it was lost, or since the agent's start.</summary>
+    /// <summary>The time since contact was lost, or since the agent's start; null while there is contact.</summary>
     public TimeSpan? LostFor
     {
         get
@@ -17,7 +17,7 @@ internal sealed class Contact(TimeProvider time)
         }
     }
 
-    /// <summary>Whether there has been contact at all. One that starts needs some time for it.</summary>
+    /// <summary>Whether there has ever been contact. A starting agent needs some time to establish it.</summary>
     public bool WasThere
     {
         get

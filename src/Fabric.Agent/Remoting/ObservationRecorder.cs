@@ -8,7 +8,7 @@ using Fabric.Remoting;
 
 namespace Fabric.Agent.Remoting;
 
-/// <summary>Writes into the node's journal which other agents stop answering, answer again, join or are gone.</summary>
+/// <summary>Records in the node's journal when other agents become unreachable, become reachable again, join or leave.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class ObservationRecorder(AgentRemoting remoting, ChangeSignal changes, string cluster, IEntityHost host, NodeFold fold)
     : IAgentPart
@@ -19,10 +19,10 @@ public sealed class ObservationRecorder(AgentRemoting remoting, ChangeSignal cha
 
     public Task RunAsync(CancellationToken cancellationToken) => changes.SubscribeAsync(() => Compare(remoting.Read()), cancellationToken);
 
-    /// <summary>What an agent sees when it has joined is no news, and what it does not see while it is no member none either.</summary>
+    /// <summary>Records changes only. It ignores the members found on joining, and the time in which this agent is not a member.</summary>
     private void Compare(RemotingStatus status)
     {
-        // The signal tells of much else, such as each node that joins.
+        // The signal is also raised for many other changes, such as each node that joins.
         if (!status.IsUp || status.Members.IsEmpty || status.Members == _before)
             return;
         var before = _before.IsDefault ? status.Members : _before;

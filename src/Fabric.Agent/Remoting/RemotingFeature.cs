@@ -9,7 +9,7 @@ namespace Fabric.Agent.Remoting;
 
 internal static class RemotingFeature
 {
-    /// <summary>This agent as one of an Akka cluster of agents, which says who lives and where the singletons are to run.</summary>
+    /// <summary>Makes this agent part of the agents' Akka cluster, which tracks which agents are alive and where the singletons should run.</summary>
     public static IServiceCollection AddRemoting(this IServiceCollection services) => services
         .AddSingleton<SingletonPlacement>()
         .AddSingleton<ReachableAgents>()
