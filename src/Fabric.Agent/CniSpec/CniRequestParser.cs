@@ -65,7 +65,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
     private CniParse Parse(CniCommand command, CniArgs args, JsonElement json)
     {
         if (Version(json) is not { } version)
-            return Fail(CniErrors.IncompatibleVersion(_version, correlation));
+            return Fail(CniErrors.IncompatibleVersion(_version.Length > 0 ? _version : CniJson.Strings(json, "cniVersions")[^1], correlation));
         _version = version;
         var configuration = Configuration(command, args, json);
         if (command == CniCommand.Check && configuration.PrevResult is null)
@@ -88,7 +88,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
         if (CniProtocol.IsSupported(version))
             return version;
         var others = CniJson.Strings(json, "cniVersions");
-        return CniProtocol.SupportedVersions.ToArray().LastOrDefault(others.Contains) ?? (version.Length == 0 ? CniProtocol.UnnamedVersion : null);
+        return CniProtocol.SupportedVersions.ToArray().LastOrDefault(others.Contains) ?? (version.Length == 0 && others.IsEmpty ? CniProtocol.UnnamedVersion : null);
     }
 
     private CniConfiguration Configuration(CniCommand command, CniArgs args, JsonElement json)

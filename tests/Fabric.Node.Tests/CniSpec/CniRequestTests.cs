@@ -203,6 +203,7 @@ public sealed class CniRequestTests
     [Theory]
     [InlineData("""{"cniVersion":"0.0.9","name":"pods","type":"t"}""", "cniVersion '0.0.9' is not supported; ")]
     [InlineData("""{"cniVersion":"2.0.0","cniVersions":["2.0.0","0.0.9"],"name":"pods","type":"t"}""", "cniVersion '2.0.0' is not supported; ")]
+    [InlineData("""{"cniVersions":["0.0.9","2.0.0"],"name":"pods","type":"t"}""", "cniVersion '2.0.0' is not supported; ")]
     public void A_version_that_is_not_spoken_is_error_1(string stdin, string message)
     {
         var failed = Bad(Frame(stdin));
