@@ -26,7 +26,7 @@ internal sealed class CompatDemo(Report report)
     {
         report.Line("Fabric in the place of other plugins: their configurations, annotations and objects, as they are");
         using var wire = LabUnderlay.Create();
-        using var api = await report.DoAsync("starting the Kubernetes API", () => Task.Run(() => LabApi.Start(ServerAddress, Places.Definitions, isSecure: true), cancellationToken));
+        using var api = await report.DoAsync("starting the Kubernetes API", () => Task.Run(() => LabApi.Start(ServerAddress, Places.Definitions), cancellationToken));
         wire.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
         await using var way = new LabRelay(wire.Namespace, IPAddress.Parse(ServerAddress), api.Port, api.Port);
         try

@@ -34,7 +34,7 @@ internal sealed class KubernetesDemo(Report report)
         using var wire = LabUnderlay.Create();
         using var api = await report.DoAsync(LabKubernetes.Missing is null
             ? "starting kube-apiserver and etcd" : "starting the server that stands in for kube-apiserver",
-            () => Task.Run(() => LabApi.Start(ServerAddress, Places.Definitions, isSecure: true), cancellationToken));
+            () => Task.Run(() => LabApi.Start(ServerAddress, Places.Definitions), cancellationToken));
         if (!api.IsReal)
             report.Line($"   (no kube-apiserver: {LabKubernetes.Missing})");
         wire.Namespace.Ip("address", "add", $"{ServerAddress}/24", "dev", LabUnderlay.Device);
@@ -179,21 +179,19 @@ internal sealed class KubernetesDemo(Report report)
         () => nodes.All(n => n.Fabric("mesh").Split('\n').Count(l => l.StartsWith("node", StringComparison.Ordinal)) == nodes.Count),
         "each node has a tunnel to each other one", Long, cancellationToken);
 
-    /// <summary>The overview as kubectl shows it; without kubectl, the numbers that it would show.</summary>
+    /// <summary>The overview that kubectl shows.</summary>
     private async Task ShowAsync(LabApi api, int nodes, CancellationToken cancellationToken)
     {
         await report.DoAsync("waiting for each node to update its NodeNetwork", () => Wait.UntilAsync(
             () => api.Admin.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken)
                 .GetAwaiter().GetResult().Items.Count(n => n.Status is { Peers: var peers } && peers.Up == nodes - 1) == nodes,
             "the NodeNetworks say so", Long, cancellationToken));
-        var kubectl = $"{Environment.GetEnvironmentVariable("KUBEBUILDER_ASSETS")}:{Environment.GetEnvironmentVariable("PATH")}".Split(':')
-            .Select(folder => Path.Combine(folder, "kubectl")).FirstOrDefault(File.Exists);
-        if (kubectl is null)
-            report.Line("   (kubectl is not installed here, so its overview is left out)");
+        if (!api.IsReal)
+            report.Line("   (kubectl needs a real kube-apiserver, so its overview is left out)");
         else
         {
             report.Command("kubectl get nodenetworks -o wide", LabCommand.Run(
-                kubectl, "--kubeconfig", api.AdminKubeconfig, "get", "nodenetworks", "-o", "wide"));
+                Path.Combine(LabKubernetes.Assets, "kubectl"), "--kubeconfig", api.AdminKubeconfig, "get", "nodenetworks", "-o", "wide"));
             report.Line();
         }
     }

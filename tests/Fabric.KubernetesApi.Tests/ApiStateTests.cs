@@ -159,21 +159,6 @@ public sealed class ApiStateTests
         Assert.Contains("load its CRD first", Assert.Throws<ApiStatusException>(
             () => _state.LoadText("{apiVersion: x/v1, kind: Y, metadata: {name: a}}")).Message, StringComparison.Ordinal);
 
-    [Theory]
-    [InlineData(".a.b", "1")]
-    [InlineData(".a['x/y']", "2")]
-    [InlineData(".l[1]", "q")]
-    [InlineData(".l[*]", "p q")]
-    [InlineData(".c[?(@.type==\"B\")].status", "no")]
-    [InlineData(".a.none.deeper", "")]
-    public void Printer_columns_find_their_values(string path, string shown)
-    {
-        var value = (JsonObject)JsonNode.Parse("""
-            {"a":{"b":1,"x/y":2},"l":["p","q"],"c":[{"type":"A","status":"yes"},{"type":"B","status":"no"}]}
-            """)!;
-        Assert.Equal(shown, string.Join(' ', PrinterPath.Find(value, path)));
-    }
-
     private ApiKind Widgets => _state.Find("test.fabric.cni.dev", "v1", "widgets")!;
 
     private void Put(string name) => _state.Create(BuiltInKinds.ConfigMaps, "default", Named(name), WriteOptions.None);

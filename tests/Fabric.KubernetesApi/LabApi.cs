@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Text;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 
@@ -48,17 +47,16 @@ public sealed class LabApi : IDisposable
     /// <summary>Starts it with Fabric's kinds and namespace.</summary>
     /// <param name="alsoAt">An address at which a <see cref="LabRelay"/> leads to it.</param>
     /// <param name="definitions">The folder of the kinds' definitions.</param>
-    /// <param name="isSecure">Whether the server that stands in speaks TLS, as the real one does: kubectl sends no token without it.</param>
     /// <param name="serviceCidrs">The real one takes no other ClusterIPs.</param>
-    public static LabApi Start(string alsoAt, string definitions, bool isSecure = false, string? serviceCidrs = null) => LabKubernetes.Missing is null
-        ? new LabApi(LabKubernetes.Start(alsoAt, serviceCidrs), null, alsoAt, definitions) : StartStandIn(alsoAt, definitions, isSecure);
+    public static LabApi Start(string alsoAt, string definitions, string? serviceCidrs = null) => LabKubernetes.Missing is null
+        ? new LabApi(LabKubernetes.Start(alsoAt, serviceCidrs), null, alsoAt, definitions) : StartStandIn(alsoAt, definitions);
 
     /// <summary>The server that stands in, also where the real one is installed. It takes thousands of objects in seconds.</summary>
-    public static LabApi StartStandIn(string alsoAt, string definitions, bool isSecure = false)
+    public static LabApi StartStandIn(string alsoAt, string definitions)
     {
         var state = ApiState.Start(TimeProvider.System, () => Guid.NewGuid().ToString());
         var server = Wait(ApiServer.StartAsync(
-            state, new ApiServerOptions(IsSecure: isSecure, NeedsCredentials: true, AlsoAt: IPAddress.Parse(alsoAt)), TimeProvider.System));
+            state, new ApiServerOptions(NeedsCredentials: true, AlsoAt: IPAddress.Parse(alsoAt)), TimeProvider.System));
         return new LabApi(null, server, alsoAt, definitions);
     }
 
@@ -130,6 +128,13 @@ public sealed class LabApi : IDisposable
         }
     }
 
+    /// <summary>Deletes a cluster-scoped object of Fabric's API group.</summary>
+    public void Delete(string plural, string name)
+    {
+        _real?.Kubectl("delete", $"{plural}.fabric.cni.dev", name, "--wait=false", "--ignore-not-found");
+        _standIn?.State.Delete(_standIn.State.Find("fabric.cni.dev", "v1alpha1", plural)!, null, name, DeleteOptions.None);
+    }
+
     /// <summary>The server ends and is there again a while later, with all that it had stored and nothing of its past.</summary>
     public void Restart(Action meanwhile)
     {
@@ -167,18 +172,16 @@ public sealed class LabApi : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    private string Url => string.Create(CultureInfo.InvariantCulture, $"{new Uri(_standIn!.Url).Scheme}://{_alsoAt}:{Port}");
+    private string Url => string.Create(CultureInfo.InvariantCulture, $"http://{_alsoAt}:{Port}");
 
     private static string StandingCredentials => $$"""{"token": "{{StandingToken}}"}""";
 
     private string Write(string user, string url, string credentials)
     {
         var path = Path.Combine(_folder.FullName, $"{user}.kubeconfig");
-        var authority = Convert.ToBase64String(Encoding.UTF8.GetBytes(_standIn!.Certificates.AuthorityPem));
-        var trust = url.StartsWith("https:", StringComparison.Ordinal) ? $", \"certificate-authority-data\": \"{authority}\"" : "";
         File.WriteAllText(path, $$$"""
             {"apiVersion": "v1", "kind": "Config", "current-context": "lab",
-             "clusters": [{"name": "lab", "cluster": {"server": "{{{url}}}"{{{trust}}}}}], "users": [{"name": "{{{user}}}", "user": {{{credentials}}}}],
+             "clusters": [{"name": "lab", "cluster": {"server": "{{{url}}}"}}], "users": [{"name": "{{{user}}}", "user": {{{credentials}}}}],
              "contexts": [{"name": "lab", "context": {"cluster": "lab", "user": "{{{user}}}"}}]}
             """);
         return path;

@@ -57,11 +57,7 @@ internal sealed class ApiEndpoint(
                 context.Response.Headers.RetryAfter = ((int)after.TotalSeconds).ToString(CultureInfo.InvariantCulture);
             throw status;
         }
-        if (path is ["openapi", ..])
-            await OpenApi.AnswerAsync(context, path);
-        else if (Discovery.Document(state, path, context.Request.Host.Value ?? "") is { } document)
-            await WriteAsync(context, 200, document);
-        else if (Target.Find(state, path) is { } target)
+        if (Target.Find(state, path) is { } target)
             await AnswerAsync(context, target);
         else
             throw ApiStatusException.NoSuchPath();
@@ -78,8 +74,6 @@ internal sealed class ApiEndpoint(
         var body = await BodyAsync(context);
         var agent = context.Request.Headers.UserAgent.ToString().Split('/')[0];
         var (code, answer) = _objects.Answer(context.Request.Method, target, query.WithAgent(agent), context.Request.ContentType, body);
-        if (Tables.AreWanted(context.Request) && code == 200 && context.Request.Method == "GET")
-            answer = Tables.Of(target.Kind, answer, query.IncludeObject, time.GetUtcNow());
         await WriteAsync(context, code, answer);
     }
 

@@ -13,9 +13,6 @@ internal sealed class RequestQuery(IQueryCollection query, string agent = "unkno
     /// <summary>How long a watch lasts; null: the server decides.</summary>
     public TimeSpan? Timeout => Number("timeoutSeconds") is > 0 and var seconds ? TimeSpan.FromSeconds(seconds) : null;
 
-    /// <summary>Of a table's rows: None, Metadata or Object.</summary>
-    public string IncludeObject => Text("includeObject") ?? "Metadata";
-
     public long? GracePeriodSeconds => query.ContainsKey("gracePeriodSeconds") ? Number("gracePeriodSeconds") : null;
 
     public bool IsDryRun => Text("dryRun") switch

@@ -13,7 +13,6 @@ internal sealed class WatchRequests(ApiState state, ServerFaults faults, TimePro
 
     public async Task AnswerAsync(HttpContext context, Target target, RequestQuery query)
     {
-        var isTable = Tables.AreWanted(context.Request);
         using var end = new CancellationTokenSource(query.Timeout ?? LongestWatch, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(end.Token, context.RequestAborted);
         using var watch = Begin(target, query, out var expired);
@@ -31,13 +30,7 @@ internal sealed class WatchRequests(ApiState state, ServerFaults faults, TimePro
             while (await watch.WaitAsync(either.Token))
             {
                 while (watch.TryRead(out var read))
-                {
-                    // A row for each; the columns come with every table, and kubectl prints them once.
-                    var shown = isTable && read.Type != "BOOKMARK"
-                        ? Tables.Of(target.Kind, read.Object, query.IncludeObject, time.GetUtcNow())
-                        : read.Object;
-                    await LineAsync(context, read.Type, shown);
-                }
+                    await LineAsync(context, read.Type, read.Object);
             }
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested && !context.RequestAborted.IsCancellationRequested)

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 
 namespace Fabric.KubernetesApi;
@@ -19,14 +18,10 @@ internal static class CustomKinds
                 spec["group"]!.GetValue<string>(), version["name"]!.GetValue<string>(), kind, names["plural"]!.GetValue<string>(),
                 spec["scope"]!.GetValue<string>() == "Namespaced", version["subresources"]?["status"] is not null)
             {
-                Singular = names["singular"]?.GetValue<string>() ?? kind.ToLowerInvariant(),
-                ShortNames = Texts(names["shortNames"]),
-                Categories = Texts(names["categories"]),
                 IsCustom = true,
                 HasGeneration = true,
                 NeedsVersionToUpdate = true,
                 Schema = version["schema"]?["openAPIV3Schema"] is JsonObject schema ? new StructuralSchema(schema) : null,
-                Columns = Columns(version["additionalPrinterColumns"] as JsonArray ?? []),
             };
         }
     }
@@ -98,13 +93,4 @@ internal static class CustomKinds
 
     private static IEnumerable<JsonObject> Versions(JsonObject definition) =>
         (Meta.At(definition, "spec.versions") as JsonArray ?? []).OfType<JsonObject>();
-
-    private static ImmutableArray<string> Texts(JsonNode? list) => [.. (list as JsonArray ?? []).Select(text => text!.GetValue<string>())];
-
-    /// <summary>kube-apiserver shows the age where a CRD says nothing about columns, and always the name first.</summary>
-    private static ImmutableArray<PrinterColumn> Columns(JsonArray columns) => columns.Count == 0
-        ? [new PrinterColumn("Age", "date", ".metadata.creationTimestamp")]
-        : [.. columns.OfType<JsonObject>().Select(column => new PrinterColumn(
-            column["name"]!.GetValue<string>(), column["type"]!.GetValue<string>(), column["jsonPath"]!.GetValue<string>(),
-            Priority: (int?)column["priority"] ?? 0, Description: (string?)column["description"] ?? ""))];
 }

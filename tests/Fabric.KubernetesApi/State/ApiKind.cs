@@ -8,12 +8,6 @@ namespace Fabric.KubernetesApi;
 /// <param name="HasStatus">It has the status subresource: a PUT of the object leaves the status alone, one of the status the rest.</param>
 public sealed record ApiKind(string Group, string Version, string Kind, string Plural, bool IsNamespaced, bool HasStatus)
 {
-    public string Singular { get; init; } = Kind.ToLowerInvariant();
-
-    public ImmutableArray<string> ShortNames { get; init; } = [];
-
-    public ImmutableArray<string> Categories { get; init; } = [];
-
     /// <summary>Custom: pruned, defaulted and validated by its schema, and never merged strategically.</summary>
     public bool IsCustom { get; init; }
 
@@ -46,9 +40,6 @@ public sealed record ApiKind(string Group, string Version, string Kind, string P
     /// <summary>What is wrong with an object of this kind, beyond what holds for all.</summary>
     public Func<JsonObject, IEnumerable<FieldFault>>? Validate { get; init; }
 
-    /// <summary>Columns of <c>kubectl get</c>.</summary>
-    public ImmutableArray<PrinterColumn> Columns { get; init; } = [];
-
     public string ApiVersion => Group.Length == 0 ? Version : $"{Group}/{Version}";
 
     /// <summary>As in messages: <c>widgets.test.example</c>.</summary>
@@ -56,11 +47,3 @@ public sealed record ApiKind(string Group, string Version, string Kind, string P
 
     public override string ToString() => Resource;
 }
-
-/// <summary>One column of a table; either a path, or a function where kubectl shows more than a path can say.</summary>
-/// <param name="Type">integer, number, string, boolean or date.</param>
-/// <param name="JsonPath">In the form of additionalPrinterColumns, <c>.spec.size</c>.</param>
-/// <param name="Priority">Above 0: only with <c>-o wide</c>.</param>
-public sealed record PrinterColumn(
-    string Name, string Type, string? JsonPath, Func<JsonObject, DateTimeOffset, string>? Shown = null, int Priority = 0,
-    string Description = "");

@@ -13,18 +13,18 @@ public static class BuiltInKinds
 
     public static ApiKind Namespaces { get; } = new("", "v1", "Namespace", "namespaces", false, true)
     {
-        ShortNames = ["ns"], Fields = ["spec", "status"], SelectableFields = ["status.phase"], Prepare = PrepareNamespace,
+        Fields = ["spec", "status"], SelectableFields = ["status.phase"], Prepare = PrepareNamespace,
     };
 
     public static ApiKind Nodes { get; } = new("", "v1", "Node", "nodes", false, true)
     {
-        ShortNames = ["no"], Fields = ["spec", "status"], SelectableFields = ["spec.unschedulable"], Columns = BuiltInColumns.Nodes,
+        Fields = ["spec", "status"], SelectableFields = ["spec.unschedulable"],
         Prepare = PrepareNode, Default = DefaultNode, Validate = NodeFaults,
     };
 
     public static ApiKind Pods { get; } = new("", "v1", "Pod", "pods", true, true)
     {
-        ShortNames = ["po"], Fields = ["spec", "status"], Categories = ["all"], Columns = BuiltInColumns.Pods,
+        Fields = ["spec", "status"],
         SelectableFields =
         [
             "spec.nodeName", "spec.restartPolicy", "spec.schedulerName", "spec.serviceAccountName", "status.phase", "status.podIP",
@@ -34,7 +34,7 @@ public static class BuiltInKinds
 
     public static ApiKind Events { get; } = new("", "v1", "Event", "events", true, false)
     {
-        ShortNames = ["ev"], IsCreatedByUpdate = true, Columns = BuiltInColumns.Events, Validate = EventFaults,
+        IsCreatedByUpdate = true, Validate = EventFaults,
         SelectableFields =
         [
             "involvedObject.kind", "involvedObject.namespace", "involvedObject.name", "involvedObject.uid", "involvedObject.apiVersion",
@@ -44,7 +44,7 @@ public static class BuiltInKinds
 
     public static ApiKind ConfigMaps { get; } = new("", "v1", "ConfigMap", "configmaps", true, false)
     {
-        ShortNames = ["cm"], Fields = ["data", "binaryData", "immutable"], Default = DefaultConfigMap,
+        Fields = ["data", "binaryData", "immutable"], Default = DefaultConfigMap,
         Decode = ReadConfigMap, Validate = ConfigMapFaults,
     };
 
@@ -55,18 +55,18 @@ public static class BuiltInKinds
 
     public static ApiKind ServiceAccounts { get; } = new("", "v1", "ServiceAccount", "serviceaccounts", true, false)
     {
-        ShortNames = ["sa"], Fields = ["secrets", "imagePullSecrets", "automountServiceAccountToken"],
+        Fields = ["secrets", "imagePullSecrets", "automountServiceAccountToken"],
     };
 
     public static ApiKind Leases { get; } = new("coordination.k8s.io", "v1", "Lease", "leases", true, false)
     {
-        IsCreatedByUpdate = true, NeedsVersionToUpdate = true, Fields = ["spec"], Columns = BuiltInColumns.Leases,
+        IsCreatedByUpdate = true, NeedsVersionToUpdate = true, Fields = ["spec"],
         Default = DefaultLease, Decode = ReadLease, Validate = LeaseFaults,
     };
 
     public static ApiKind Services { get; } = new("", "v1", "Service", "services", true, true)
     {
-        ShortNames = ["svc"], Categories = ["all"], Fields = ["spec", "status"], SelectableFields = ["spec.clusterIP", "spec.type"],
+        Fields = ["spec", "status"], SelectableFields = ["spec.clusterIP", "spec.type"],
     };
 
     public static ApiKind EndpointSlices { get; } = new("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices", true, false)
@@ -81,14 +81,14 @@ public static class BuiltInKinds
 
     public static ApiKind NetworkPolicies { get; } = new("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies", true, false)
     {
-        ShortNames = ["netpol"], Fields = ["spec"], HasGeneration = true, Default = DefaultNetworkPolicy,
+        Fields = ["spec"], HasGeneration = true, Default = DefaultNetworkPolicy,
     };
 
     public static ApiKind CustomResourceDefinitions { get; } =
         new("apiextensions.k8s.io", "v1", "CustomResourceDefinition", "customresourcedefinitions", false, true)
         {
-            ShortNames = ["crd", "crds"], Categories = ["api-extensions"], HasGeneration = true, NeedsVersionToUpdate = true,
-            Columns = BuiltInColumns.CustomResourceDefinitions, Prepare = CustomKinds.Establish, Validate = CustomKinds.Faults,
+            HasGeneration = true, NeedsVersionToUpdate = true,
+            Prepare = CustomKinds.Establish, Validate = CustomKinds.Faults,
         };
 
     public static ImmutableArray<ApiKind> All { get; } =
