@@ -9,7 +9,7 @@ trap 'rm -rf "$logs"; step "removing the demo" dotnet "$demo" --down' EXIT
 
 record() {
   # What is compiled ahead already would be missing in the record, so the runtime is to pass over it.
-  env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;fabric-ui;$(ls src | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
+  env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;fabric-ui;$(git ls-files 'src/*.csproj' | xargs basename -s .csproj | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
     DOTNET_JitStdOutFile="$logs/jit.txt" DOTNET_JitDisasmSummary=1 LD_PRELOAD="$logs/keep-log-open.so" "$@"
 }
 

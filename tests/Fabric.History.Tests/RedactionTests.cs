@@ -120,8 +120,8 @@ public sealed class RedactionTests
         char.IsAsciiDigit(file[0]) ? NodeStateSnapshot.Manifest : Regex.Replace(file, @"[.-](\d+)\..*", "/$1");
 
     private static IEnumerable<(string File, string Json)> Fixtures([CallerFilePath] string self = "") =>
-        from folder in (string[])["../Fabric.Messages.Tests/Fixtures", "../Fabric.Cluster.Tests/Fixtures", "Stored/Journals"]
-        from file in Directory.GetFiles(Path.Combine(Path.GetDirectoryName(self)!, folder), "*.json")
+        from file in EventFixtures.OfNode.Values.Concat(EventFixtures.OfCluster.Values)
+            .Concat(Directory.GetFiles(Path.GetFullPath("../Stored/Journals", self), "*.json"))
         select (Path.GetFileName(file), File.ReadAllText(file));
 
     [Theory]

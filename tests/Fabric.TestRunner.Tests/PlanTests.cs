@@ -25,7 +25,8 @@ public sealed class PlanTests
     public void Every_file_with_tests_has_a_class_that_the_runner_finds()
     {
         var found = AllClasses.SelectMany(each => each.Class.Files).ToHashSet();
-        Assert.All(s_checkout.TestProjects.SelectMany(s_checkout.FilesIn).Where(file => file.EndsWith(".cs", StringComparison.Ordinal) && !found.Contains(file)),
+        Assert.All(s_checkout.TestProjects.Append("tests/Features").SelectMany(s_checkout.FilesIn)
+                .Where(file => file.EndsWith(".cs", StringComparison.Ordinal) && !found.Contains(file)),
             file => Assert.True(s_checkout.TextOf(file) is var text && (text.Contains("public abstract ", StringComparison.Ordinal)
                 || !System.Text.RegularExpressions.Regex.IsMatch(text, @"\n    \[(Skippable)?(Fact|Theory)")), $"{file}: end the public class's name with Tests"));
     }
@@ -59,7 +60,7 @@ public sealed class PlanTests
 
     [Fact]
     public void A_feature_has_its_unit_simulation_and_end_to_end_tests_on_both_datapaths() => Assert.Equal(
-        ["BgpTests-kernel", "Fabric.EndToEnd", "Fabric.Node.Tests", "Fabric.Simulation"],
+        ["BgpTests-kernel", "Fabric.Cli.Tests", "Fabric.EndToEnd", "Fabric.Node.Tests", "Fabric.Simulation"],
         new Request(IsFull: false, "bgp", []).Select(s_checkout, s_shards).Select(part => part.Name).Order(StringComparer.Ordinal));
 
     [Fact]
@@ -67,8 +68,8 @@ public sealed class PlanTests
     {
         Assert.Contains(Assert.Single(new Request(IsFull: true, null, ["unit"]).Select(s_checkout, s_shards)), s_shards);
 
-        var part = Assert.Single(new Request(IsFull: true, null, ["Fabric.Policy.Tests"]).Select(s_checkout, s_shards));
-        Assert.Equal("tests/Fabric.Policy.Tests", Assert.Single(part.Jobs).Project);
+        var part = Assert.Single(new Request(IsFull: true, null, ["Fabric.Features.Tests"]).Select(s_checkout, s_shards));
+        Assert.Equal("tests/Fabric.Features.Tests", Assert.Single(part.Jobs).Project);
         Assert.DoesNotContain(part, s_shards);
     }
 

@@ -1,7 +1,5 @@
 using System.Text.RegularExpressions;
-using Fabric.Cli;
 using Fabric.CommandLine.Output;
-using Fabric.Policy;
 using Fabric.Ui.State;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;

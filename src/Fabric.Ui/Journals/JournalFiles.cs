@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.History;

@@ -1,6 +1,5 @@
 using Fabric.Cli;
 using Fabric.FlowRecords;
-using Fabric.Messages;
 using Fabric.Ui.State;
 
 namespace Fabric.Ui.Map;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Fabric.Cli;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Policy;

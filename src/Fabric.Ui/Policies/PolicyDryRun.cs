@@ -1,8 +1,5 @@
-using Fabric.Cli;
 using Fabric.CommandLine;
-using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
-using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Journals;
 

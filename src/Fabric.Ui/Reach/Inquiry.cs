@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Cli;
-using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;

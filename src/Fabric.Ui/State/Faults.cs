@@ -1,9 +1,7 @@
 using Fabric.Actors;
-using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.FlowRecords;
 using Fabric.History;
-using Fabric.Messages;
 
 namespace Fabric.Ui.State;
 

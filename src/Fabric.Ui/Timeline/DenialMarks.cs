@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Fabric.FlowRecords;
-using Fabric.Messages;
 using Fabric.Ui.Journals;
 using Fabric.Ui.Map;
 using Fabric.Ui.Traffic;

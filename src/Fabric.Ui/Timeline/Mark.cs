@@ -1,5 +1,4 @@
 using Fabric.Messages;
-using Fabric.Policy;
 
 namespace Fabric.Ui.Timeline;
 

@@ -1,4 +1,3 @@
-using Fabric.Cli;
 using Fabric.FlowRecords;
 using Fabric.Messages;
 using Fabric.Ui.Reach;

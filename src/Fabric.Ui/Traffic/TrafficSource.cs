@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.FlowRecords;

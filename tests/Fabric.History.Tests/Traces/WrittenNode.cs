@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Egress;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -18,7 +17,6 @@ internal sealed class WrittenNode : IAsyncDisposable
     private readonly WrittenClock _clock;
     private ushort _lastPort = 10;
     private long _lastPolicies;
-    private long _lastEgress;
 
     private WrittenNode(int number, WrittenClock clock)
     {
@@ -102,20 +100,6 @@ internal sealed class WrittenNode : IAsyncDisposable
         return cause;
     }
 
-    /// <summary>The object billing has an address at a node, or nowhere, and selects these pods of this node and no others.</summary>
-    public async Task<Causation> ChangeEgressAsync(NodeName? holder, params string[] pods)
-    {
-        var (stream, number) = (EgressChanged.Stream(Name), new EgressNumber(7));
-        var cause = await HappenAsync(ClusterObserver.Id(stream), new EgressChanged(
-            "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
-            [.. State.Ports.Values.Select(p => p.Request!.Pod!).Select(p => new PodEgress(p, pods.Contains($"{p}") ? number : null))], [])
-        {
-            Source = stream, SequenceNr = ++_lastEgress,
-        });
-        await ProgramAsync(cause);
-        return cause;
-    }
-
     /// <summary>The node hears an event of one of the cluster's streams, of which it has a record.</summary>
     public async Task<Causation> HearAsync<TState>(FollowedStream<TState> stream, PersistenceId source, IEvent e)
         where TState : class
@@ -155,5 +139,5 @@ internal sealed class WrittenNode : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _journal.DisposeAsync();
 
-    private Task ProgramAsync(Causation cause) => _journal.ProgramAsync(_clock.Next(), cause);
+    public Task ProgramAsync(Causation cause) => _journal.ProgramAsync(_clock.Next(), cause);
 }

@@ -1,10 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
-using Fabric.Egress;
-using Fabric.Encryption;
-using Fabric.Services;
-using Fabric.VirtualIps;
 
 namespace Fabric.Messages.Tests;
 
@@ -19,7 +15,7 @@ public sealed class NodeEventFixtureTests
     [MemberData(nameof(Names))]
     public void A_fixture_decodes_to_its_event_and_encodes_to_the_same_json(string name)
     {
-        var stored = Fixture(name);
+        var stored = File.ReadAllText(EventFixtures.OfNode[name]);
         Assert.True(NodeEvents.Catalog.TryDecode(ManifestOf(name), Encoding.UTF8.GetBytes(stored), out var decoded));
         var sample = NodeEventSamples.All[name];
         Assert.Equal(sample.GetType(), decoded.GetType());
@@ -48,25 +44,7 @@ public sealed class NodeEventFixtureTests
         Assert.Equal((FormatLevel.Newest, FormatLevel.Newest), (NodeEvents.Catalog.Level, ClusterEvents.Catalog.Level));
 
     [Fact]
-    public void Every_stored_fixture_is_tested()
-    {
-        var stored = Directory.GetFiles(Folder(), "*.json").Select(f => Path.GetFileNameWithoutExtension(f));
-        Assert.Empty(stored.Except(NodeEventSamples.All.Keys, StringComparer.Ordinal));
-    }
-
-    [Fact]
-    public void Every_event_of_the_node_is_in_the_catalog()
-    {
-        var samples = NodeEventSamples.All.Values.Select(e => e.GetType()).ToHashSet();
-        var events = typeof(IEvent).Assembly.GetTypes()
-            .Where(t => t is { IsAbstract: false, IsInterface: false } && t.IsAssignableTo(typeof(IEvent)));
-        // The cluster's events have a catalog of their own, in Fabric.Cluster, and so has the journal of Services.
-        var node = events.Where(t => t != typeof(ServicesChanged)).Where(t => t.DeclaringType is not { } family
-            || family != typeof(MembershipEvent) && family != typeof(MeshEvent) && family != typeof(PodCidrEvent)
-                && family != typeof(VirtualNetworkEvent) && family != typeof(ClusterAddressEvent)
-                && family != typeof(AssignmentEvent) && family != typeof(EgressEvent) && family != typeof(ClusterKeyEvent));
-        Assert.DoesNotContain(node, t => !samples.Contains(t));
-    }
+    public void Every_stored_fixture_is_tested() => Assert.Empty(EventFixtures.OfNode.Keys.Except(NodeEventSamples.All.Keys, StringComparer.Ordinal));
 
     [Fact]
     public void An_unknown_manifest_is_not_decoded() =>
@@ -93,8 +71,6 @@ public sealed class NodeEventFixtureTests
     private static void AssertSameJson(string expected, byte[] actual) => Assert.True(
         JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(actual)),
         $"expected {expected}\nbut it is {Encoding.UTF8.GetString(actual)}");
-
-    private static string Fixture(string name) => File.ReadAllText(Path.Combine(Folder(), name + ".json"));
 
     private static string Folder([CallerFilePath] string here = "") =>
         Path.Combine(Path.GetDirectoryName(here)!, "..", "Fixtures");

@@ -1,19 +1,15 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using Fabric.Bgp;
-using Fabric.Egress;
-using Fabric.Encryption;
-using Fabric.Policy;
-using Fabric.Routing;
 
 namespace Fabric.Messages.Tests;
 
 /// <summary>The events that the stored fixtures hold, by fixture name: manifest with '-' for '/', then perhaps a variant.</summary>
 internal static class NodeEventSamples
 {
+    public static readonly DateTimeOffset At = new(2026, 3, 1, 2, 58, 0, 125, TimeSpan.Zero);
+    public static readonly NodeName OwnNode = new("node-a");
+
     private static readonly AttachmentId s_attachment = new(new ContainerId("c0ffee"), new InterfaceName("eth0"));
-    private static readonly DateTimeOffset s_at = new(2026, 3, 1, 2, 58, 0, 125, TimeSpan.Zero);
-    private static readonly NodeName s_node = new("node-a");
     private static readonly PersistenceId s_pool = new("pool", "fabric-v4");
     private static readonly PersistenceId s_agents = AgentEvent.Stream("default");
     private static readonly PersistenceId s_bridge = new("bridge", "br-fabric");
@@ -61,7 +57,7 @@ internal static class NodeEventSamples
             new PortEvent.AddressAssigned(s_pool, AddressPrefix.Parse("10.244.3.7/24"), IpAddress.Parse("10.244.3.1")),
         ["ofport-assigned-1"] = new PortEvent.OfPortAssigned(new OfPort(64)),
         ["attachment-ready-1"] = Ready(),
-        ["attachment-ready-1.timed"] = Ready() with { LinkMadeAt = s_at, ForwardingAt = s_at.AddMilliseconds(6) },
+        ["attachment-ready-1.timed"] = Ready() with { LinkMadeAt = At, ForwardingAt = At.AddMilliseconds(6) },
         ["attachment-ready-1.beside"] = Ready() with
         {
             RoutesLeftOut = [new PodRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("10.244.3.1"))],
@@ -90,7 +86,7 @@ internal static class NodeEventSamples
         ["pool-closed-1"] = new PoolEvent.PoolClosed(Cidr.Parse("10.244.3.0/24"), "drained"),
         ["pool-opened-1"] = new PoolEvent.PoolOpened(Cidr.Parse("10.244.3.0/24"), 3),
         ["address-allocated-1"] = new PoolEvent.AddressAllocated(s_attachment, IpAddress.Parse("10.244.3.7"), EndedRest: false),
-        ["address-released-1"] = new PoolEvent.AddressReleased(s_attachment, IpAddress.Parse("10.244.3.7"), s_at),
+        ["address-released-1"] = new PoolEvent.AddressReleased(s_attachment, IpAddress.Parse("10.244.3.7"), At),
         ["bridge-configured-1"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 1, new InterfaceName("fabric-gw0"),
             MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Geneve,
             6081, new Vni(1), 1450, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")]),
@@ -117,7 +113,7 @@ internal static class NodeEventSamples
             DirectMtuBytes = 1500,
         },
         ["ofport-taken-1"] = new BridgeEvent.OfPortTaken(s_attachment, new OfPort(64), EndedRest: true),
-        ["ofport-freed-1"] = new BridgeEvent.OfPortFreed(s_attachment, new OfPort(64), s_at),
+        ["ofport-freed-1"] = new BridgeEvent.OfPortFreed(s_attachment, new OfPort(64), At),
         ["tunnel-opened-1"] = new TunnelEvent.TunnelOpened(new NodeName("node-b"), "3f2a",
             [IpAddress.Parse("192.0.2.20"), IpAddress.Parse("2001:db8::20")],
             [Cidr.Parse("10.244.4.0/24"), Cidr.Parse("2001:db8:4::/64")]),
@@ -147,15 +143,15 @@ internal static class NodeEventSamples
                     [Cidr.Parse("10.8.0.0/24")]),
             ]),
         ["network-left-1"] = new NetworkEvent.NetworkLeft(new NetworkName("blue"), "its last pod is gone"),
-        ["flows-changed-1"] = new FlowEvent.FlowsChanged([11, 12], [13], "port/c0ffee/eth0#4", s_at, s_at.AddMilliseconds(2)),
-        ["flows-reprogrammed-1"] = new FlowEvent.FlowsReprogrammed(812, "9c56", "Open vSwitch was restarted", s_at, s_at.AddSeconds(1)),
-        ["peer-path-changed-1"] = new NodeEvent.PeerPathChanged(s_node, "down", "Control Detection Time Expired"),
+        ["flows-changed-1"] = new FlowEvent.FlowsChanged([11, 12], [13], "port/c0ffee/eth0#4", At, At.AddMilliseconds(2)),
+        ["flows-reprogrammed-1"] = new FlowEvent.FlowsReprogrammed(812, "9c56", "Open vSwitch was restarted", At, At.AddSeconds(1)),
+        ["peer-path-changed-1"] = new NodeEvent.PeerPathChanged(OwnNode, "down", "Control Detection Time Expired"),
         ["foreign-groups-found-1"] = new FlowEvent.ForeignGroupsFound(1, ["group_id=7,type=all,bucket=bucket_id:0,actions=output:1"], true),
         ["foreign-ports-found-1"] = new FlowEvent.ForeignPortsFound(["dummy0", "tap7"]),
         ["drift-found-1"] = new FlowEvent.DriftFound(1, ["table=0 priority=9 actions=drop"], 2, ["table=1 actions=resubmit(,2)"], true),
-        ["drift-found-1.repaired"] = new FlowEvent.DriftFound(1, ["table=0 priority=9 actions=drop"], 2, ["table=1 actions=resubmit(,2)"], true, s_at),
-        ["history-gap-1"] = new FlowEvent.HistoryGap(s_at, s_at.AddMinutes(1), "database or disk is full", [11, 13]),
-        ["agent-started-1"] = new NodeEvent.AgentStarted(s_node, "71c3", 4, "0.1.0", "b2d4", NewBoot: true),
+        ["drift-found-1.repaired"] = new FlowEvent.DriftFound(1, ["table=0 priority=9 actions=drop"], 2, ["table=1 actions=resubmit(,2)"], true, At),
+        ["history-gap-1"] = new FlowEvent.HistoryGap(At, At.AddMinutes(1), "database or disk is full", [11, 13]),
+        ["agent-started-1"] = new NodeEvent.AgentStarted(OwnNode, "71c3", 4, "0.1.0", "b2d4", NewBoot: true),
         ["agent-stopped-1"] = new NodeEvent.AgentStopped("SIGTERM"),
         ["clock-stepped-1"] = new NodeEvent.ClockStepped(TimeSpan.FromSeconds(-3.5)),
         ["pod-cidrs-withdrawn-1"] = new NodeEvent.PodCidrsWithdrawn([Cidr.Parse("10.244.3.0/24")], "removed"),
@@ -171,76 +167,19 @@ internal static class NodeEventSamples
         ["switch-recovered-1"] = new NodeEvent.SwitchRecovered(12, 812, TimeSpan.FromMilliseconds(1850)),
         ["journal-replaced-1"] = new NodeEvent.JournalReplaced("event 17 at ordering 203 is damaged", "journal.db.damaged-1"),
         ["journal-unwritable-1"] = new NodeEvent.JournalUnwritable("database or disk is full"),
-        ["history-missing-1"] = new NodeEvent.HistoryMissing(s_at, s_at.AddMinutes(1), "database or disk is full"),
+        ["history-missing-1"] = new NodeEvent.HistoryMissing(At, At.AddMinutes(1), "database or disk is full"),
         ["cluster-event-observed-1"] = new ClusterEventObserved(new PersistenceId("mesh", "fabric"), 9, "vtep-left/1",
             Hlc.Parse("1772333880125.2"), JsonElement.Parse("""{"node":"node-b","nodeUid":"3f2a","reason":"removed"}"""),
             "node node-b left the mesh: removed"),
-        ["cluster-event-observed-1.policies"] = Policies(),
         ["cluster-event-observed-1.agent"] = Unreachable(),
-        ["policies-changed-1"] = Policies(),
-        ["cluster-event-observed-1.egress"] = Egress(),
-        ["egress-changed-1"] = Egress(),
-        ["cluster-event-observed-1.routing"] = Routing(),
-        ["routing-changed-1"] = Routing(),
-        ["cluster-event-observed-1.bgp-session"] = Session(),
-        ["bgp-session-changed-1"] = Session(),
-        ["cluster-event-observed-1.bgp-routes"] = Routes(),
-        ["bgp-routes-changed-1"] = Routes(),
-        ["cluster-event-observed-1.encryption"] = Encryption(),
-        ["encryption-changed-1"] = Encryption(),
-        ["cluster-event-observed-1.encryption-interrupted"] = Interruption(),
-        ["encryption-interrupted-1"] = Interruption(),
         ["agent-joined-1"] = new AgentEvent.AgentJoined(s_agents, 4, new NodeName("node-b")),
         ["agent-unreachable-1"] = Unreachable(),
         ["agent-reachable-1"] = new AgentEvent.AgentReachable(s_agents, 6, new NodeName("node-b")),
         ["agent-gone-1"] = new AgentEvent.AgentGone(s_agents, 7, new NodeName("node-b"), []),
-    }.ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }.Concat(OfFeatures).ToImmutableSortedDictionary(StringComparer.Ordinal);
 
-    private static PoliciesChanged Policies() => new("NetworkPolicy default/db changed", [], [3],
-        [new PeerSetChanged("pods app=web in namespace shop", [PolicyPeer.Parse("10.244.1.3/32")], [])], [],
-        [new PodPolicies("default", "db", null, false, true, false, [new AppliedRule(4)])], ["default/old"])
-    {
-        Source = PoliciesChanged.Stream(s_node), SequenceNr = 3,
-    };
-
-    private static EgressChanged Egress() => new("EgressAddress billing changed",
-        [
-            new EgressPath(new EgressNumber(7), "billing",
-                [new EgressExit(IpAddress.Parse("192.0.2.7"), new NodeName("node-b")), new EgressExit(IpAddress.Parse("2001:db8::7"), null)]),
-        ],
-        [new EgressNumber(8)],
-        [new PodEgress(new PodRef("default", "web-0", "5d1e"), new EgressNumber(7)), new PodEgress(new PodRef("default", "db-0", "77aa"), null)],
-        ["default/old"])
-    {
-        Services = [IpAddress.Parse("192.0.2.80")], Source = EgressChanged.Stream(s_node), SequenceNr = 3,
-    };
-
-    private static RoutingChanged Routing() => new(RoutingMode.Hybrid,
-        [
-            new PeerRoute(new NodeName("node-b"), Cidr.Parse("10.244.4.0/24"), PathKind.Direct, null),
-            new PeerRoute(new NodeName("node-c"), Cidr.Parse("10.244.5.0/24"), PathKind.Fallback, "direct probes get no reply"),
-        ],
-        [Cidr.Parse("10.244.6.0/24")]) { Source = RoutingChanged.Stream(s_node), SequenceNr = 2 };
-
-    private static BgpSessionChanged Session() =>
-        new(new BgpSession("tor", "192.0.2.1", 64_512, 4_200_000_001, BgpSession.Established, null, "up", 1, [Cidr.Parse("198.51.100.0/24")], s_at), IsRemoved: false)
-        {
-            Source = BgpEvent.Stream(s_node), SequenceNr = 1,
-        };
-
-    private static BgpRoutesChanged Routes() => new([new BgpExport(7, ["public"], [new BgpTarget("tor", ["65000:7"], 200, [65_001])])],
-        [new BgpRoute(Cidr.Parse("192.0.2.80/32"), BgpRouteKind.LoadBalancerIP, "Service default/web", 7)],
-        [new BgpWithdrawal(Cidr.Parse("192.0.2.81/32"), "Service default/old has no ready endpoint")]) { Source = BgpEvent.Stream(s_node), SequenceNr = 2 };
-
-    private static EncryptionChanged Encryption()
-    {
-        WireGuardKey own = new(1, new PublicKey(new byte[PublicKey.Bytes])), peer = new(4, new PublicKey([.. Enumerable.Repeat((byte)1, PublicKey.Bytes)]));
-        return new(EncryptionMode.Strict, [own], [new EncryptionPeer(new NodeName("node-b"), "uid-b", 61_820, [peer], new SessionKeys(own.PublicKey, peer.PublicKey))],
-            [new NodeName("node-c")]) { Source = EncryptionEvent.Stream(s_node), SequenceNr = 1, StrictSince = s_at };
-    }
-
-    private static EncryptionInterrupted Interruption() =>
-        new("the routes into WireGuard were missing", s_at, [new NodeName("node-b")]) { Source = EncryptionEvent.Stream(s_node), SequenceNr = 2 };
+    private static IEnumerable<KeyValuePair<string, IEvent>> OfFeatures => typeof(IEventSamples).Assembly.GetTypes()
+        .Where(type => type.IsClass && type.IsAssignableTo(typeof(IEventSamples))).SelectMany(type => ((IEventSamples)Activator.CreateInstance(type)!).ByFixture);
 
     private static AgentEvent.AgentUnreachable Unreachable() => new(s_agents, 5, new NodeName("node-b"), ["node-a", "node-c"]);
 
@@ -270,4 +209,10 @@ internal static class NodeEventSamples
         new SandboxRef("/run/netns/a", 4, 4026532281), new InterfaceName("fab0123456789a"), MacAddress.Parse("0a:58:0a:f4:03:07"), 1450,
         new PodRef("default", "web-0", "5d1e"), s_bridge, [s_pool, new PersistenceId("pool", "fabric-v6")],
         [IpAddress.Parse("10.244.3.7")], null, [], [], 3, "b2d4");
+}
+
+/// <summary>A feature's part of <see cref="NodeEventSamples.All"/>.</summary>
+internal interface IEventSamples
+{
+    Dictionary<string, IEvent> ByFixture { get; }
 }

@@ -2,11 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Encryption;
-using Fabric.Encryption.Agent;
 using Fabric.Messages;
-using Fabric.Routing;
-using Fabric.Routing.Agent;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Tests;
@@ -157,39 +153,14 @@ public sealed class NodeOptionsTests
         Assert.Equal(["vni in /etc/fabric.yaml", "FABRIC_MTU"], errors.Select(e => e.Split(':')[0]));
     }
 
-    [Fact]
-    public void An_encrypting_node_tunnels_in_every_routing_mode()
-    {
-        var options = Good(("encryption", "WireGuard"), ("encryption-strict", "on"), ("routing-mode", "native"), ("wireguard-key-lifetime", "36h"));
-
-        Assert.Equal((new EncryptionOptions(EncryptionMode.Strict, 61_820, TimeSpan.FromHours(36)), RoutingMode.Tunnel),
-            (options.Encryption, options.RoutingMode));
-    }
-
-    [Theory]
-    [InlineData("datapath-type", "netdev", "the userspace datapath sends its tunnels past the kernel's WireGuard")]
-    [InlineData("encryption", "off", "it would drop all pod traffic between nodes")]
-    [InlineData("overlay-port", "61823", "WireGuard needs the ports 61820 to 61823")]
-    [InlineData("k-vswitch-peers", "on", "can't encrypt")]
-    [InlineData("wireguard-port", "65533", "65532")]
-    [InlineData("wireguard-key-overlap", "6m", "from 1s to 300s")]
-    [InlineData("encryption-strict-delay", "0s", "from 1s to 3600s")]
-    [InlineData("wireguard-key-lifetime", "1m", "at least 10m")]
-    public void What_strict_encryption_cannot_work_with_is_refused_by_name(string name, string value, string reason)
-    {
-        var flags = new Dictionary<string, string> { ["encryption"] = "wireguard", ["encryption-strict"] = "on", ["kubernetes"] = "in-cluster", [name] = value };
-
-        Assert.Contains(reason, Assert.Single(Errors([.. flags.Select(flag => (flag.Key, flag.Value))])), StringComparison.Ordinal);
-    }
-
-    private static NodeOptions Good(params (string Name, string Value)[] flags)
+    internal static NodeOptions Good(params (string Name, string Value)[] flags)
     {
         var (options, errors) = Check(flags);
         Assert.Empty(errors);
         return options!;
     }
 
-    private static ImmutableArray<string> Errors(params (string Name, string Value)[] flags)
+    internal static ImmutableArray<string> Errors(params (string Name, string Value)[] flags)
     {
         var (options, errors) = Check(flags);
         Assert.Null(options);

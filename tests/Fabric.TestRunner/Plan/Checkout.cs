@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Fabric.TestRunner;
 
 /// <summary>A class with tests.</summary>
-/// <param name="Key">Its folder within the project and its name, without the ending Tests: <c>Routing/Bgp</c>.</param>
+/// <param name="Key">Its feature, its folder within the project and its name without the ending Tests: <c>Compatibility/Multus/MultusGuide</c>.</param>
 /// <param name="Files">Several if the class is partial.</param>
 /// <param name="IsSlow">Whether the whole class has the trait Tier=all.</param>
 internal sealed record TestClass(string FullName, string Key, IReadOnlyList<string> Files, bool IsSlow);
@@ -48,14 +48,26 @@ internal sealed partial class Checkout
     private static IEnumerable<string> Walk(string folder) => Directory.EnumerateFiles(folder).Where(file => !s_ignored.Contains(Path.GetFileName(file)))
         .Concat(Directory.EnumerateDirectories(folder).Where(inner => !s_ignored.Contains(Path.GetFileName(inner))).SelectMany(Walk));
 
+    /// <summary>The project's own files, and those of the folder that it compiles in each feature.</summary>
+    private IEnumerable<(string File, string Folder)> SourcesOf(string project)
+    {
+        var compiled = FeatureFolder().Match(TextOf(FilesIn(project).Single(IsProject))).Groups["name"].Value;
+        return FilesIn(project).Select(file => (file, FolderOf(file[(project.Length + 1)..]))).Concat(
+            from file in FilesIn("tests/Features")
+            let parts = file.Split('/')
+            where parts.Length > 4 && parts[3] == compiled
+            select (file, Path.Join([parts[2], .. parts[4..^1]])));
+    }
+
     private List<TestClass> FindClasses(string project) =>
     [
-        .. from file in FilesIn(project)
+        .. from source in SourcesOf(project)
+           let file = source.File
            where file.EndsWith(".cs", StringComparison.Ordinal)
            let text = TextOf(file)
            from Match found in ClassDeclaration().Matches(text)
            let name = found.Groups["name"].Value
-           let key = Path.Join(FolderOf(file[(project.Length + 1)..]), name)
+           let key = Path.Join(source.Folder, name)
            let fullName = $"{NamespaceDeclaration().Match(text).Groups["name"].Value}.{name}Tests"
            group (file, isSlow: found.Groups["slow"].Success) by (fullName, key) into parts
            select new TestClass(parts.Key.fullName, parts.Key.key, [.. parts.Select(part => part.file)], parts.Any(part => part.isSlow)),
@@ -63,6 +75,9 @@ internal sealed partial class Checkout
 
     [GeneratedRegex("""^(?<slow>\[Trait\(.Tier., .all.\)\]\n)?public (sealed |partial )*class (?<name>\w+)Tests\b""", RegexOptions.Multiline)]
     private static partial Regex ClassDeclaration();
+
+    [GeneratedRegex(@"""\.\./Features/\*/(?<name>\w+)/\*\*/")]
+    private static partial Regex FeatureFolder();
 
     [GeneratedRegex(@"^namespace (?<name>[\w.]+);", RegexOptions.Multiline)]
     private static partial Regex NamespaceDeclaration();

@@ -8,17 +8,17 @@ internal static class Features
     /// <summary>Each feature's patterns for <see cref="TestClass.Key"/>, in all projects.</summary>
     public static IReadOnlyDictionary<string, string[]> Classes { get; } = new SortedDictionary<string, string[]>(StringComparer.Ordinal)
     {
-        ["bgp"] = ["*Bgp*", "*RoutingSimulation"],
+        ["bgp"] = ["Bgp/*", "*RoutingSimulation"],
         ["cni"] = ["Cni*", "*Delegat*", "Chained*", "PrevResult", "*Attachment*", "PodTraffic"],
-        ["egress"] = ["*Egress*", "KubeProxyNftables"],
-        ["encryption"] = ["*Encrypt*"],
+        ["egress"] = ["Egress/*", "*/KubeProxyNftables"],
+        ["encryption"] = ["Encryption/*"],
         ["flannel"] = ["*Flannel*"],
-        ["flow-records"] = ["Traffic/*", "FlowRecord"],
-        ["load-balancer"] = ["Addresses/*", "*Floating*", "*AddressSimulation", "DualStackAddress", "ServiceAddressAgent"],
-        ["ovs-cni"] = ["OvsCni/*", "Multus/*"],
+        ["flow-records"] = ["FlowRecords/*", "Traffic/*"],
+        ["load-balancer"] = ["VirtualIps/*"],
+        ["ovs-cni"] = ["*OvsCni/*", "*/Multus/*"],
         ["policies"] = ["*Polic*"],
-        ["routing"] = ["*Routing", "*RoutingMode", "*RoutingSimulation", "*DirectFlows"],
-        ["services"] = ["*Service*", "KubeProxy*"],
+        ["routing"] = ["Routing/*"],
+        ["services"] = ["*Service*"],
         ["virtual-networks"] = ["*VirtualNetwork*", "*NetworkIsolation", "*NetworkPool", "*NetworkSimulation", "*RouterFlows", "Network"],
     };
 

@@ -11,7 +11,7 @@ internal static class QuickTier
 
     /// <summary>These start no daemon, and have no deadline to meet.</summary>
     private static readonly string[] s_background =
-        ["Fabric.History.Tests", "Fabric.Messages.Tests", "Fabric.Policy.Tests", "Fabric.Services.Tests", "Fabric.Simulation", "Fabric.Tidy", "Fabric.TestRunner.Tests"];
+        ["Fabric.Features.Tests", "Fabric.History.Tests", "Fabric.Messages.Tests", "Fabric.Simulation", "Fabric.Tidy", "Fabric.TestRunner.Tests"];
 
     /// <summary>These wait for daemons much of the time. At the end of a run they would leave the processors idle.</summary>
     private static readonly string[] s_first = ["Fabric.Cluster.Tests", "Fabric.Node.Tests", "Fabric.Remoting.Tests"];

@@ -13,14 +13,14 @@ internal static class Releases
 
     public static IEnumerable<Part> KernelShards => Others.Select(release => Shard($"debian-{release}-kernel", release,
         InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
-        InGuest(EndToEnd, ClassSelection.Of("Tunnel", "Routing/Bgp", "Trace")),
-        InGuest(KernelTests, ClassSelection.Of("FlowKind", "PodTraffic", "Recovery", "Service"))));
+        InGuest(EndToEnd, ClassSelection.Of("Tunnel", "Bgp/*", "Trace")),
+        InGuest(KernelTests, ClassSelection.Of("FlowKind", "PodTraffic", "Recovery", "Services/Service"))));
 
     public static IEnumerable<Part> UserspaceShards => Others.Select(release => Shard($"debian-{release}", release,
         OnHost("tests/Fabric.Ovs.Tests"),
         OnHost("tests/Fabric.Linux.Tests"),
-        OnHost(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/*")),
-        OnHost(EndToEnd, ClassSelection.Of("Containerd", "Tunnel", "Routing/Bgp", "Trace")),
+        OnHost(NodeTests, ClassSelection.Of("*Traffic", "*Pipeline/*")),
+        OnHost(EndToEnd, ClassSelection.Of("Containerd", "Tunnel", "Bgp/*", "Trace")),
         OnHost(EndToEnd, ClassSelection.Of("Kubelet")).Needing(Needs.Images)));
 
     private static Part Shard(string name, string release, params TestJob[] jobs) =>

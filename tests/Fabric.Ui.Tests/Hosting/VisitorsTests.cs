@@ -1,5 +1,4 @@
 using System.Net;
-using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.Ui.Hosting;
 using Fabric.Ui.Journals;

@@ -1,4 +1,3 @@
-using Fabric.Cli;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.History;

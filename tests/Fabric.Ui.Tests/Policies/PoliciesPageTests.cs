@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Bunit;
-using Fabric.Cli;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Policies;

@@ -1,5 +1,4 @@
 using Fabric.FlowRecords;
-using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Ui.Traffic;
 using static Fabric.History.Tests.Traffic.Flows;

@@ -1,5 +1,4 @@
 using Fabric.Bgp.Agent;
-using Fabric.Egress.Agent;
 using Fabric.Kubernetes;
 using Fabric.Lab;
 using Fabric.Routing;
@@ -82,7 +81,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
         }
         finally
         {
-            await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "all", null, default);
+            lab.Server.Delete("egressaddresses", "all");
         }
         AwaitAdvertisers(99, []);
     });

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Agent.Options;
 using Fabric.Bgp.Agent;
-using Fabric.Egress;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Node.Tests.Kubernetes;
@@ -74,7 +73,7 @@ internal sealed class BgpWorld
 
     public BgpPlan Plan() => new BgpPlanner(new BgpInputs(Node, s_bridge, [Cidr.Parse("10.90.0.0/24"), Cidr.Parse("fd00:90::/64")], HasPodCidrs: true,
         new BgpObjectSet([.. _peers], [.. _advertisements], ImmutableDictionary<string, BgpObjectFault>.Empty),
-        _services, EgressState.Empty, Pools, Trouble, HostAddresses), Options).Plan();
+        _services, null, Pools, Trouble, HostAddresses), Options).Plan();
 
     /// <summary>Each route that a peer gets, as <c>PREFIX to PEER ATTRIBUTES</c>.</summary>
     public string[] Routes()

@@ -1,4 +1,5 @@
 using Fabric.Egress;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.History.Tests;
@@ -16,14 +17,14 @@ public sealed class EgressHistoryTests
         await a.AttachAsync("default/web");
         await a.AttachAsync("default/cache");
         foreach (var node in new[] { a, b })
-            await node.ChangeEgressAsync(b.Name, "default/web");
+            await ChangeAsync(node, b.Name, "default/web");
         Assert.Equal("handed to the host of node-b, where it leaves the cluster with the source address 192.0.2.77 of EgressAddress billing, and answered",
             await OutAsync("default/web", a, b));
         Assert.Equal("sent by node-a to node-b (172.30.0.2), where it leaves the cluster with the source address 192.0.2.77 of EgressAddress billing, and answered",
             await OutAsync("default/web", a));
         Assert.Equal("handed to the host of node-a, and answered", await OutAsync("default/cache", a, b));
 
-        await a.ChangeEgressAsync(null, "default/web");
+        await ChangeAsync(a, null, "default/web");
         Assert.Equal("dropped on node-a: no node has 192.0.2.77 of EgressAddress billing", await OutAsync("default/web", a, b));
 
         // The flow that drops leads back to the object's change.
@@ -44,7 +45,7 @@ public sealed class EgressHistoryTests
         await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
         await node.AttachAsync("default/web");
         Assert.True(EventBound.TryParse($"#{node.State.Ordering}", default, out var before));
-        await node.ChangeEgressAsync(node.Name, "default/web");
+        await ChangeAsync(node, node.Name, "default/web");
 
         await using var history = await NodeHistory.OpenAsync(node.Path, default);
         var diff = await NodeDifference.BetweenAsync(history, before, null, new DiffScope(null, null, false), default);
@@ -52,5 +53,17 @@ public sealed class EgressHistoryTests
         var group = Assert.Single(diff.Groups, g => g.Changes.Any(c => c.Kind == "egress address"));
         Assert.Contains(group.Changes, c => c is { Kind: "egress of pod", Name: "default/web" });
         Assert.Contains("EgressAddress billing changed", group.Cause!.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>The pods use the egress IP 192.0.2.77, which the holder has.</summary>
+    private static async Task ChangeAsync(WrittenNode node, NodeName? holder, params string[] pods)
+    {
+        var (stream, number) = (EgressChanged.Stream(node.Name), new EgressNumber(7));
+        await node.ProgramAsync(await node.HappenAsync(ClusterObserver.Id(stream), new EgressChanged(
+            "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
+            [.. node.State.Ports.Values.Select(p => p.Request!.Pod!).Select(p => new PodEgress(p, pods.Contains($"{p}") ? number : null))], [])
+        {
+            Source = stream, SequenceNr = node.State.Ordering,
+        }));
     }
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Fabric.Egress.Agent;
 using Fabric.Encryption;
 using Fabric.Lab;
 using Fabric.Messages;
@@ -116,7 +115,7 @@ public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<Encryptio
             spec: {namespaceSelector: {}, podSelector: {matchLabels: {app: pod3}}, addresses: [10.90.0.199]}
             """);
         await AwaitAnswerAsync(lab.Pods[2].Namespace, Client4, ServerPort, "outside 10.90.0.199");
-        await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "far", null, default);
+        lab.Server.Delete("egressaddresses", "far");
     }
 
     private async Task MustAgreeWithWgAsync()

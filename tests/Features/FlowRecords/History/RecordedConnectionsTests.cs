@@ -74,7 +74,7 @@ public sealed class RecordedConnectionsTests : IDisposable
             $"{r.Flow.Source} {r.Flow.Target} {r.Flow.Service?.Name ?? "-"} {r.Flow.PortName} {r.Counts.Connections} {Names.Of(r.Flow.Verdict)}").Order(StringComparer.Ordinal);
     }
 
-    private static string Stored([CallerFilePath] string self = "") => Path.Combine(Path.GetDirectoryName(self)!, "..", "Stored", "Traffic");
+    private static string Stored([CallerFilePath] string self = "") => Path.Combine(Path.GetDirectoryName(self)!, "Stored");
 
     private void Write(params TrafficFlow[] flows)
     {

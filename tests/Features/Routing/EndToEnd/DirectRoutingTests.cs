@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Fabric.Egress.Agent;
 using Fabric.Lab;
 using Fabric.Policy;
 using Fabric.Routing;
@@ -111,7 +110,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
         }
         finally
         {
-            await lab.Api.DeleteAsync(EgressAddressObject.Resource, null, "all", null, default);
+            lab.Server.Delete("egressaddresses", "all");
         }
         await AwaitAnswerAsync(Own.Namespace, Client4, ServerPort, $"client {lab.First.Lab.Address}");
     });

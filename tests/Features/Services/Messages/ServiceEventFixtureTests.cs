@@ -60,5 +60,5 @@ public sealed class ServiceEventFixtureTests
     public void Every_manifest_has_a_fixture() =>
         Assert.All(ServiceEvents.Catalog.Manifests, manifest => Assert.True(File.Exists(Path.Combine(Folder(), manifest.Replace('/', '-') + ".json"))));
 
-    private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "Fixtures", "Services");
+    private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "Fixtures", "Services");
 }

@@ -6,7 +6,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Services.Tests;
 
-public sealed class NodeServicesTests
+public sealed class ServiceTableTests
 {
     private readonly ServiceTable _services = new(ServiceState.Empty);
     private ServiceState _state = ServiceState.Empty;
