@@ -28,7 +28,8 @@ public sealed class EventCatalogTests
     }
 
     [Fact]
-    public void Every_manifest_has_a_fixture() => Assert.Empty(ClusterEvents.Catalog.Manifests.Select(m => m.Replace('/', '.')).Except(EventFixtures.OfCluster.Keys));
+    public void Every_manifest_has_a_fixture() =>
+        Assert.Empty(ClusterEvents.Catalog.Manifests.Select(m => m.Replace('/', '.')).Except(EventFixtures.OfCluster.Keys));
 
     [Fact]
     public void A_manifest_that_is_not_known_is_said_to_be_so() =>

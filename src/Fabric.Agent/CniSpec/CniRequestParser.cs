@@ -88,7 +88,8 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
         if (CniProtocol.IsSupported(version))
             return version;
         var others = CniJson.Strings(json, "cniVersions");
-        return CniProtocol.SupportedVersions.ToArray().LastOrDefault(others.Contains) ?? (version.Length == 0 && others.IsEmpty ? CniProtocol.UnnamedVersion : null);
+        return CniProtocol.SupportedVersions.ToArray().LastOrDefault(others.Contains)
+            ?? (version.Length == 0 && others.IsEmpty ? CniProtocol.UnnamedVersion : null);
     }
 
     private CniConfiguration Configuration(CniCommand command, CniArgs args, JsonElement json)

@@ -179,7 +179,8 @@ internal static class NodeEventSamples
     }.Concat(OfFeatures).ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     private static IEnumerable<KeyValuePair<string, IEvent>> OfFeatures => typeof(IEventSamples).Assembly.GetTypes()
-        .Where(type => type.IsClass && type.IsAssignableTo(typeof(IEventSamples))).SelectMany(type => ((IEventSamples)Activator.CreateInstance(type)!).ByFixture);
+        .Where(type => type.IsClass && type.IsAssignableTo(typeof(IEventSamples)))
+        .SelectMany(type => ((IEventSamples)Activator.CreateInstance(type)!).ByFixture);
 
     private static AgentEvent.AgentUnreachable Unreachable() => new(s_agents, 5, new NodeName("node-b"), ["node-a", "node-c"]);
 
