@@ -22,7 +22,7 @@ internal sealed class Agents(Report report, CancellationToken cancellationToken)
         var answer = holder.Fabric(question);
         report.Command($"fabric {string.Join(' ', question)}   # on {holder.Name}, which has neither pod", answer);
         report.Line();
-        report.Expect(answer.Contains(others[0].Name, StringComparison.Ordinal) && answer.Contains(others[1].Name, StringComparison.Ordinal),
+        report.Expect(answer.Contains($"now: delivered to pod {question[2]} on {others[1].Name}, and answered", StringComparison.Ordinal),
             "one question to any node answers for the cluster");
 
         await holder.KillAgentAsync(cancellationToken);

@@ -7,7 +7,7 @@ internal static class Shards
 {
     public static readonly TimeSpan Budget = TimeSpan.FromMinutes(90);
 
-    private const string Bench = "bench/Fabric.Bench", Simulation = "tests/Fabric.Simulation";
+    private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo", Simulation = "tests/Fabric.Simulation";
 
     /// <summary>The end-to-end classes that make sense on the kernel datapath only.</summary>
     private static readonly string[] s_encryption = ["Encryption/Encrypt*"], s_cluster = ["UserCluster/*"];
@@ -51,6 +51,8 @@ internal static class Shards
             .. Releases.UserspaceShards,
             new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui }),
             new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
+            new("demos", Minutes(10), [.. ((string[][])[[], ["--kubernetes"], ["--compat"]])
+                .Select(arguments => new ProgramJob(Demo, Kernel.Host, arguments) { Needs = Needs.Programs })]),
             new("web-ui", Minutes(5), OnHost("tests/Fabric.Browser")),
             new("agent", Minutes(10), OnHost(NodeTests)),
             new("stores", Minutes(10), OnHost("tests/Fabric.Cluster.Tests"), OnHost("tests/Fabric.Remoting.Tests")),
