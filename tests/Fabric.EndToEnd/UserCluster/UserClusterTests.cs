@@ -12,6 +12,9 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
 {
     private const int Port = 8080, ClosedPort = 9, FragmentedBytes = 4_000;
 
+    /// <summary>For a dual-stack node, as in docs/reference/encryption.md.</summary>
+    private const int EncryptedMtu = 1338;
+
     /// <summary>The first address of the pool in docs/guides/bgp.md.</summary>
     private const string LoadBalancerIp = "198.51.100.1";
 
@@ -47,7 +50,7 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
 
         using var traffic = await StartTrafficAsync();
         _manual.Run("guides/encryption.md", "Switch it on");
-        LabWait.Until(() => _client.Ip("link", "show", "eth0").Contains($" mtu {EncryptedNodes.DualStackMtu} ", StringComparison.Ordinal),
+        LabWait.Until(() => _client.Ip("link", "show", "eth0").Contains($" mtu {EncryptedMtu} ", StringComparison.Ordinal),
             "a running pod has the smaller MTU", s_timeout);
         using var encrypted = await StartTrafficAsync();
         await MustCarryEverythingAsync();
