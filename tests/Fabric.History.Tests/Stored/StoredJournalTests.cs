@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Fabric.Entities;
 using Fabric.Messages;
+using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
@@ -25,8 +27,11 @@ public sealed class StoredJournalTests
         var state = NodeState.Initial;
         await foreach (var e in stored.History.EventsAsync(1, stored.History.Horizon.LastOrdering, s_none))
         {
-            // One that is not known would be left out.
-            Assert.Equal(state.Ordering + 1, e.Ordering);
+            if (e.Ordering != state.Ordering + 1)
+            {
+                await MustNameEventOfRemovedFeatureAsync(stored.History, state.Ordering + 1);
+                return;
+            }
             state = state.Apply(e.Envelope, e.Event);
         }
         Assert.Equal(stored.History.Horizon.LastOrdering, state.Ordering);
@@ -59,6 +64,14 @@ public sealed class StoredJournalTests
         var missing = NodeEvents.Catalog.Manifests.Except(known, StringComparer.Ordinal).ToArray();
         Assert.True(missing.Length == 0, $"no stored journal has {string.Join(", ", missing)}: run this test with {NewVersion}=VERSION, "
             + $"the release to come, and commit what it writes to {Folder()}");
+    }
+
+    /// <summary>An unknown event is acceptable only in a tree without its feature, whose folder has the event's fixture too.</summary>
+    private static async Task MustNameEventOfRemovedFeatureAsync(NodeHistory history, long ordering)
+    {
+        var past = await history.StateAsync(new Moment(ordering, default, null), s_none);
+        var manifest = Assert.Single(Regex.Matches(past.StoppedAt ?? "", $@"^event #{ordering} is (\S+), which this version does not know$")).Groups[1].Value;
+        Assert.DoesNotContain(manifest.Replace('/', '-'), EventFixtures.OfNode.Keys);
     }
 
     private static async Task StoreAsync(string version)

@@ -4,6 +4,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Egress;
 using Fabric.Egress.Agent;
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
@@ -189,7 +190,7 @@ public sealed class EgressFlowsTests
         TraceVerdict.Sent { Outputs: [var sent] } => sent.Port.Value == 1
             ? string.Create(CultureInfo.InvariantCulture, $"VNI {(uint)sent.Packet[OxmField.TunId]}")
             : string.Create(CultureInfo.InvariantCulture, $"port {sent.Port.Value} from {new MacAddress((ulong)sent.Packet[OxmField.EthSrc])}"),
-        TraceVerdict.Dropped dropped => ((PipelineTable)dropped.Table).ToString(),
+        TraceVerdict.Dropped dropped => TableNames.Of(dropped.Table),
         _ => trace.ToString(),
     };
 }
