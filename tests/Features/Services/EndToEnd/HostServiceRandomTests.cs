@@ -9,6 +9,9 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
 {
     private const int Services = 12, AsksOfEach = 3;
 
+    /// <summary>kube-apiserver allocates the ports above 30085 at random, also to the Services of other tests.</summary>
+    private const int FirstNodePort = 30_040;
+
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 
     private readonly SortedSet<string> _wrong = new(StringComparer.Ordinal);
@@ -59,7 +62,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
     private async Task AskAsync(int number, TracedService service, AskingEnd client, LabNamespace at)
     {
         foreach (var node in lab.Nodes)
-            await ExpectAsync(node, node.Lab.Address.ToString(), 30100 + number, AskedAddress.Other);
+            await ExpectAsync(node, node.Lab.Address.ToString(), FirstNodePort + number, AskedAddress.Other);
         // The machine outside has a route to them by the first node.
         await ExpectAsync(client.Node ?? lab.First, $"192.0.2.{100 + number}", 80, AskedAddress.Other);
         if (client.Node is null)
@@ -116,7 +119,7 @@ public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<H
               clusterIP: 10.96.1.{{{number}}}
               clusterIPs: [10.96.1.{{{number}}}]
               externalIPs: [192.0.2.{{{100 + number}}}]
-              ports: [{name: http, port: 80, nodePort: {{{30100 + number}}}}]
+              ports: [{name: http, port: 80, nodePort: {{{FirstNodePort + number}}}}]
               internalTrafficPolicy: {{{Policy(service.IsInternalLocal)}}}
               externalTrafficPolicy: {{{Policy(service.IsExternalLocal)}}}
               loadBalancerSourceRanges: [{{{(service.HasRanges ? $"{ServiceLab.Outside}/32" : "")}}}]

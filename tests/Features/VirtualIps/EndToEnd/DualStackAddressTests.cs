@@ -35,7 +35,7 @@ public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixtu
               ipFamilyPolicy: RequireDualStack
               clusterIP: 10.96.0.90
               clusterIPs: [10.96.0.90, 'fd00:10:96::90']
-              ports: [{name: http, port: 80, nodePort: 30090}]
+              ports: [{name: http, port: 80, nodePort: 30060}]
             """);
         foreach (var (family, address) in new[] { (4, pod.Address), (6, pod.AddressV6) })
         {

@@ -23,7 +23,7 @@ public sealed class ServiceAddressAgentTests(HostServiceLab lab) : IClassFixture
               type: LoadBalancer
               clusterIP: 10.96.0.90
               clusterIPs: [10.96.0.90]
-              ports: [{name: http, port: 80, nodePort: 30090, protocol: TCP}]
+              ports: [{name: http, port: 80, nodePort: 30060, protocol: TCP}]
             ---
             apiVersion: discovery.k8s.io/v1
             kind: EndpointSlice

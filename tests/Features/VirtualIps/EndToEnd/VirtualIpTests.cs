@@ -58,7 +58,7 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
               type: LoadBalancer
               clusterIP: 10.96.0.90
               clusterIPs: [10.96.0.90]
-              ports: [{name: http, port: 80, nodePort: 30090, protocol: TCP}]
+              ports: [{name: http, port: 80, nodePort: 30060, protocol: TCP}]
             ---
             apiVersion: discovery.k8s.io/v1
             kind: EndpointSlice
@@ -120,7 +120,7 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
             "the Service and its node port answer", Long);
         Assert.Null(await AskNodePortAsync(FloatingAddressLab.Address));
 
-        Task<string?> AskNodePortAsync(string address) => LabTraffic.AskAsync(lab.Underlay.Namespace, address, 30090, ServiceLab.Outside);
+        Task<string?> AskNodePortAsync(string address) => LabTraffic.AskAsync(lab.Underlay.Namespace, address, 30060, ServiceLab.Outside);
     });
 
     [SkippableFact]
