@@ -12,7 +12,7 @@ namespace Fabric.Agent.Endpoints;
 /// </remarks>
 /// <param name="started">Whether the agent has recovered and answers CNI calls; any thread.</param>
 /// <param name="readiness">Called on the event loop.</param>
-public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> started, Func<Readiness> readiness, TimeProvider time)
+public sealed class HealthServer(EventLoop loop, LoopProbe probe, Func<bool> started, Func<Readiness> readiness, TimeProvider time)
     : IAsyncDisposable
 {
     private HttpSocket? _socket;
@@ -35,9 +35,9 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
                 _ when !HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method) =>
                     (405, "GET or HEAD"),
                 "/startupz" => started() ? (200, "started") : (503, "recovering"),
-                "/healthz" => await pulse.TurnsAsync(context.RequestAborted)
+                "/healthz" => await probe.TurnsAsync(context.RequestAborted)
                     ? (200, "the event loop is running")
-                    : (503, $"the event loop has been blocked for {LoopPulse.Deadline.TotalSeconds:0} s"),
+                    : (503, $"the event loop has been blocked for {LoopProbe.Deadline.TotalSeconds:0} s"),
                 "/readyz" => await ReadyAsync(context.RequestAborted),
                 _ => (404, "/startupz, /readyz, /healthz"),
             };
@@ -59,7 +59,7 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
             return (503, "recovering");
         try
         {
-            var now = await loop.RunAsync(() => Task.FromResult(readiness())).WaitAsync(LoopPulse.Deadline, time, cancellationToken);
+            var now = await loop.RunAsync(() => Task.FromResult(readiness())).WaitAsync(LoopProbe.Deadline, time, cancellationToken);
             return now.IsReady ? (200, "ready") : (503, $"{now.Code}: {now.Reason}");
         }
         catch (TimeoutException)
@@ -70,28 +70,28 @@ public sealed class HealthServer(EventLoop loop, LoopPulse pulse, Func<bool> sta
 }
 
 /// <summary>Checks that the event loop is responsive: a callback posted to it must run within a deadline.</summary>
-/// <remarks>Any thread. At most one pulse is pending, so that repeated probes of a stuck loop use no extra memory.</remarks>
-public sealed class LoopPulse(EventLoop loop, TimeProvider time)
+/// <remarks>Any thread. At most one probe is pending, so that repeated probes of a stuck loop use no extra memory.</remarks>
+public sealed class LoopProbe(EventLoop loop, TimeProvider time)
 {
     /// <summary>Longer than any single piece of work on the loop, and shorter than a pod's owner would wait.</summary>
     public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
-    private Task _pulse = Task.CompletedTask;
+    private Task _probe = Task.CompletedTask;
 
     /// <summary>Whether the loop ran something within <see cref="Deadline"/> from now.</summary>
     public async Task<bool> TurnsAsync(CancellationToken cancellationToken)
     {
-        Task pulse;
+        Task probe;
         lock (_gate)
         {
-            if (_pulse.IsCompleted)
-                _pulse = loop.RunAsync(() => Task.CompletedTask);
-            pulse = _pulse;
+            if (_probe.IsCompleted)
+                _probe = loop.RunAsync(() => Task.CompletedTask);
+            probe = _probe;
         }
         try
         {
-            await pulse.WaitAsync(Deadline, time, cancellationToken).ConfigureAwait(false);
+            await probe.WaitAsync(Deadline, time, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (TimeoutException)

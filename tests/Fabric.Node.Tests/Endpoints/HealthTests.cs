@@ -13,7 +13,7 @@ public sealed class HealthTests
         await using var loop = new EventLoop("fab-t loop", _ => { });
         var started = false;
         var now = new Readiness(51, "Open vSwitch is not connected");
-        await using var server = new HealthServer(loop, new LoopPulse(loop, TimeProvider.System), () => started, () => now, TimeProvider.System);
+        await using var server = new HealthServer(loop, new LoopProbe(loop, TimeProvider.System), () => started, () => now, TimeProvider.System);
         await server.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
         using var client = new HttpClient { BaseAddress = new Uri(server.Address) };
 
@@ -35,7 +35,7 @@ public sealed class HealthTests
         using var release = new ManualResetEventSlim();
         loop.Post(_ => release.Wait(), null);
         await using var server = new HealthServer(
-            loop, new LoopPulse(loop, TimeProvider.System), () => true, () => Readiness.Ready, TimeProvider.System);
+            loop, new LoopProbe(loop, TimeProvider.System), () => true, () => Readiness.Ready, TimeProvider.System);
         await server.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), CancellationToken.None);
         using var client = new HttpClient { BaseAddress = new Uri(server.Address) };
 

@@ -116,7 +116,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     /// <summary>One address has moved, because its node failed. Another one is at no node: its Service has no endpoint.</summary>
     internal static AddressAssignments.State Places { get; } = new AssignmentEvent[]
     {
-        new AssignmentEvent.AddressNodesChanged([new NodeName("node-a"), new NodeName("node-b")], [new BarredNode(new NodeName("node-c"), "it is drained")],
+        new AssignmentEvent.AddressNodesChanged([new NodeName("node-a"), new NodeName("node-b")], [new IneligibleNode(new NodeName("node-c"), "it is drained")],
             []),
         new AssignmentEvent.AddressNodeFailed(new NodeName("node-b"), "its machine has not answered node node-a for 2.6 s", Start.AddSeconds(60)),
         new AssignmentEvent.AddressesAssigned([new AssignedAddress(IpAddress.Parse("192.0.2.65"), new NodeName("node-a"))],

@@ -84,14 +84,14 @@ public sealed class PolicyEvaluator(PolicyState state)
     }
 
     /// <summary>The rules that would allow the connection if one thing were different: first the port, then the peer.</summary>
-    private ImmutableArray<NearRule> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
+    private ImmutableArray<NearMiss> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
     [
         .. (from r in rules
             where r.Rule.Tier == PolicyTier.NetworkPolicy && r.Rule.Peers is not []
             let hasPeer = HasPeer(r.Rule, connection, anyPort: true)
             where hasPeer || (HasPort(r.Rule, r.Applied, connection) && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
             orderby hasPeer descending
-            select new NearRule(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers), PortsIn(r.Rule, r.Applied)))
+            select new NearMiss(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers), PortsIn(r.Rule, r.Applied)))
             .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsOtherPort)).Take(MaxClosest),
     ];
 

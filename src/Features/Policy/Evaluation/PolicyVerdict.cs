@@ -9,7 +9,7 @@ namespace Fabric.Policy;
 /// <param name="Rule">The rule that decided; null if none did.</param>
 /// <param name="Closest">If no rule allows the connection: those that nearly do, the closest first.</param>
 public sealed record PolicyVerdict(
-    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearRule> Closest)
+    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearMiss> Closest)
 {
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
@@ -86,7 +86,7 @@ public enum PolicyOutcome
 /// <param name="IsOtherPort">True: it allows this peer, but another port. False: it allows this port, but other peers.</param>
 /// <param name="Peers">A description of the peers that it allows.</param>
 /// <param name="Ports">A description of the ports that it allows.</param>
-public sealed record NearRule(PolicyRule Rule, bool IsOtherPort, string Peers, string Ports)
+public sealed record NearMiss(PolicyRule Rule, bool IsOtherPort, string Peers, string Ports)
 {
     public override string ToString() => IsOtherPort ? $"{Rule} allows {Peers}, but only on {Ports}" : $"{Rule} allows {Ports}, but only {Peers}";
 }

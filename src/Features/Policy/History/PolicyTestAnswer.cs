@@ -17,7 +17,7 @@ public sealed record PolicyTestAnswer(
     NodeName Node,
     ImmutableArray<TestedPolicy> Policies,
     ImmutableArray<NodeName> Nodes,
-    ImmutableArray<SilentAgent> Silent,
+    ImmutableArray<FailedAgent> Silent,
     int Connections,
     int LeftOut,
     DateTimeOffset? Since,
@@ -30,7 +30,7 @@ public sealed record PolicyTestAnswer(
 public sealed record TestedPolicy(PolicyRef Policy, bool Deleted, int Pods);
 
 /// <summary>A node whose agent returned no data or incomplete data.</summary>
-public sealed record SilentAgent(NodeName Node, string Error);
+public sealed record FailedAgent(NodeName Node, string Error);
 
 /// <summary>All connections between the same two ends to the same port.</summary>
 /// <param name="Source">The pod, NAMESPACE/NAME, or the address where no pod has it.</param>

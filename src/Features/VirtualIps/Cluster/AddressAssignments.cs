@@ -155,7 +155,7 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
             [.. may.Except(state.Nodes)],
             [
                 .. sync.Nodes.Where(n => n.Value is not null && state.Barred.GetValueOrDefault(n.Key) != n.Value)
-                    .Select(n => new BarredNode(n.Key, n.Value!)),
+                    .Select(n => new IneligibleNode(n.Key, n.Value!)),
             ],
             [.. state.Nodes.Union(state.Barred.Keys).Where(n => !sync.Nodes.ContainsKey(n))]);
         if (nodes is not { Added.IsEmpty: true, Barred.IsEmpty: true, Left.IsEmpty: true })

@@ -23,7 +23,7 @@ public abstract record AssignmentEvent : IEvent
     /// <param name="Barred">The nodes that have become ineligible, or whose reason has changed.</param>
     /// <param name="Left">The nodes that are no longer members.</param>
     public sealed record AddressNodesChanged(
-        ImmutableArray<NodeName> Added, ImmutableArray<BarredNode> Barred, ImmutableArray<NodeName> Left) : AssignmentEvent
+        ImmutableArray<NodeName> Added, ImmutableArray<IneligibleNode> Barred, ImmutableArray<NodeName> Left) : AssignmentEvent
     {
         public override string Describe() => string.Join("; ",
         [
@@ -62,7 +62,7 @@ public abstract record AssignmentEvent : IEvent
 }
 
 /// <summary>A member that may not announce addresses.</summary>
-public sealed record BarredNode(NodeName Node, string Reason);
+public sealed record IneligibleNode(NodeName Node, string Reason);
 
 /// <param name="Node">Null: no node may or can announce it.</param>
 /// <param name="Among">The only nodes that may announce it, sorted by name; null: all.</param>

@@ -46,7 +46,7 @@ public sealed class OvsCache(string folder, AgentLog log)
     }));
 
     /// <summary>Reads the attachment's file; null if it is missing or invalid.</summary>
-    public Task<OvsNote?> ReadAsync(AttachmentId attachment) => Task.Run(() =>
+    public Task<OvsCacheEntry?> ReadAsync(AttachmentId attachment) => Task.Run(() =>
     {
         try
         {
@@ -55,7 +55,7 @@ public sealed class OvsCache(string folder, AgentLog log)
             var address = cached.RootElement.TryGetProperty(OwnKey, out _) ? "" : CniJson.String(netconf, "deviceID");
             var device = CniJson.String(cached.RootElement, "OrigIfName");
             var function = PciAddressRule.Holds(address) ? new VirtualFunction(address, device.Length > 0 ? device : null, default, 0) : null;
-            return new OvsNote(OvsNetworkReader.Database(netconf), function);
+            return new OvsCacheEntry(OvsNetworkReader.Database(netconf), function);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or KeyNotFoundException or InvalidOperationException
             or CniJsonException)
@@ -115,4 +115,4 @@ public sealed class OvsCache(string folder, AgentLog log)
 /// <summary>ovs-cni's cached data about an attachment.</summary>
 /// <param name="Database">As <see cref="OvsNetwork.Database"/>.</param>
 /// <param name="Function">The virtual function that ovs-cni itself has attached; null if there is none.</param>
-public sealed record OvsNote(string Database, VirtualFunction? Function);
+public sealed record OvsCacheEntry(string Database, VirtualFunction? Function);

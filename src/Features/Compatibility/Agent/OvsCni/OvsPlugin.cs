@@ -254,7 +254,7 @@ internal sealed class OvsPlugin(
             _ => null,
         };
 
-    private PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, OvsPlace place)
+    private PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, UserPortLocation place)
     {
         var attachment = request.Attachment!.Value;
         var configuration = request.Configuration;

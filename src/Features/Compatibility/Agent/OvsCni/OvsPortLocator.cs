@@ -12,7 +12,7 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
 {
-    public async Task<(OvsPlace? Place, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
+    public async Task<(UserPortLocation? Place, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
     {
         var ovs = request.Configuration.Ovs!;
         FunctionLookup.Found? function = null;
@@ -36,7 +36,7 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
             var own = settings().Bridge;
             if (there.TryGetValue(name, out var bridge) && name != own)
             {
-                return (new OvsPlace(ovs.ToPort(name, bridge.IsUserspace, function?.Function), function?.Representor), null);
+                return (new UserPortLocation(ovs.ToPort(name, bridge.IsUserspace, function?.Function), function?.Representor), null);
             }
             var others = string.Join(", ", there.Keys.Where(b => b != own));
             return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
@@ -86,4 +86,4 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
 
 /// <summary>A port's location.</summary>
 /// <param name="Representor">The host device that becomes the port; null if a veth pair will be created.</param>
-internal sealed record OvsPlace(UserBridgePort Port, InterfaceName? Representor);
+internal sealed record UserPortLocation(UserBridgePort Port, InterfaceName? Representor);

@@ -53,7 +53,7 @@ internal sealed class ClusterConnections(
         using var places = new SemaphoreSlim(Parallel);
         var asked = others.Select(AskAsync).ToArray();
         var answers = new List<ConnectionsAnswer> { await ReadOwnAsync(of, most, cancellationToken) };
-        var silent = new List<SilentAgent>();
+        var silent = new List<FailedAgent>();
         foreach (var (answer, fault) in await Task.WhenAll(asked))
         {
             if (answer is not null)
@@ -61,7 +61,7 @@ internal sealed class ClusterConnections(
             else
                 silent.Add(fault!);
         }
-        silent.AddRange(answers.Where(a => a.Fault is not null).Select(a => new SilentAgent(a.Node, a.Fault!)));
+        silent.AddRange(answers.Where(a => a.Fault is not null).Select(a => new FailedAgent(a.Node, a.Fault!)));
         var blocks = facts.Members.SelectMany(m => m.PodCidrs).Concat(bridge?.PodCidrs ?? []);
         return new ClusterRecords([.. answers], [.. silent.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
             [.. blocks.SelectMany(c => new[] { GatewayEndpoint.GatewayOf(c), GatewayEndpoint.IdentityOf(c) })])
@@ -71,7 +71,7 @@ internal sealed class ClusterConnections(
             Vteps = others.DistinctBy(m => m.Node).ToImmutableDictionary(m => m.Node, m => m.UnderlayAddresses).Add(node, OwnAddresses.Of(bridge)),
         };
 
-        async Task<(ConnectionsAnswer? Answer, SilentAgent? Fault)> AskAsync(MemberView other)
+        async Task<(ConnectionsAnswer? Answer, FailedAgent? Fault)> AskAsync(MemberView other)
         {
             await places.WaitAsync(cancellationToken);
             using var timeout = new CancellationTokenSource(Within);
@@ -82,11 +82,11 @@ internal sealed class ClusterConnections(
             }
             catch (Exception e) when (e is IOException or JsonException)
             {
-                return (null, new SilentAgent(other.Node, e.Message));
+                return (null, new FailedAgent(other.Node, e.Message));
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                return (null, new SilentAgent(other.Node, $"its agent did not answer within {Within.TotalSeconds:0} s"));
+                return (null, new FailedAgent(other.Node, $"its agent did not answer within {Within.TotalSeconds:0} s"));
             }
             finally
             {
@@ -119,7 +119,7 @@ internal sealed class ClusterConnections(
 /// <param name="ClusterCidrs">The address ranges of pods.</param>
 /// <param name="OfNodes">The addresses in these ranges that nodes use to reach pods.</param>
 internal sealed record ClusterRecords(
-    ImmutableArray<ConnectionsAnswer> Answers, ImmutableArray<SilentAgent> Silent, ImmutableArray<Cidr> ClusterCidrs, ImmutableHashSet<IpAddress> OfNodes)
+    ImmutableArray<ConnectionsAnswer> Answers, ImmutableArray<FailedAgent> Silent, ImmutableArray<Cidr> ClusterCidrs, ImmutableHashSet<IpAddress> OfNodes)
 {
     /// <summary>The address ranges of Services.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];

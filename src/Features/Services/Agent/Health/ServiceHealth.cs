@@ -28,7 +28,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     /// <summary>How long changes may take to reach Open vSwitch; kube-proxy has the same limit.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly LoopPulse _pulse = new(loop, time);
+    private readonly LoopProbe _probe = new(loop, time);
     private readonly Dictionary<int, HttpSocket> _open = [];
     private readonly HashSet<int> _taken = [];
 
@@ -126,7 +126,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     }
 
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
-        await _pulse.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inStepAt < StepTimeout;
+        await _probe.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inStepAt < StepTimeout;
 
     private static async Task WriteAsync<T>(HttpContext context, bool isGood, T answer, JsonTypeInfo<T> json)
     {
