@@ -6,6 +6,8 @@ namespace Fabric.History.Tests;
 
 public sealed class EgressHistoryTests
 {
+    private readonly Dictionary<WrittenNode, long> _changes = [];
+
     [Fact]
     public async Task Out_of_the_cluster_the_egress_object_is_named_with_its_address_and_who_has_that()
     {
@@ -44,7 +46,7 @@ public sealed class EgressHistoryTests
     {
         await using var node = await WrittenNode.MakeAsync(1, new WrittenClock());
         await node.AttachAsync("default/web");
-        Assert.True(EventBound.TryParse($"#{node.State.Ordering}", default, out var before));
+        Assert.True(EventBound.TryParse($"#{_changes[node] = _changes.GetValueOrDefault(node) + 1}", default, out var before));
         await ChangeAsync(node, node.Name, "default/web");
 
         await using var history = await NodeHistory.OpenAsync(node.Path, default);
@@ -56,14 +58,14 @@ public sealed class EgressHistoryTests
     }
 
     /// <summary>The pods use the egress IP 192.0.2.77, which the holder has.</summary>
-    private static async Task ChangeAsync(WrittenNode node, NodeName? holder, params string[] pods)
+    private async Task ChangeAsync(WrittenNode node, NodeName? holder, params string[] pods)
     {
         var (stream, number) = (EgressChanged.Stream(node.Name), new EgressNumber(7));
         await node.ProgramAsync(await node.HappenAsync(ClusterObserver.Id(stream), new EgressChanged(
             "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
             [.. node.State.Ports.Values.Select(p => p.Request!.Pod!).Select(p => new PodEgress(p, pods.Contains($"{p}") ? number : null))], [])
         {
-            Source = stream, SequenceNr = node.State.Ordering,
+            Source = stream, SequenceNr = _changes[node] = _changes.GetValueOrDefault(node) + 1,
         }));
     }
 }
