@@ -10,7 +10,7 @@ internal static class Shards
     private const string Bench = "bench/Fabric.Bench", Demo = "tests/Fabric.Demo", Simulation = "tests/Fabric.Simulation";
 
     /// <summary>The end-to-end classes that make sense on the kernel datapath only.</summary>
-    private static readonly string[] s_encryption = ["Encryption/Encrypt*"], s_cluster = ["UserCluster/*"];
+    private static readonly string[] s_encryption = ["Encryption/Encrypt*", "Encryption/OtherPrograms"], s_cluster = ["UserCluster/*"];
 
     /// <summary>A class belongs to the first shard that selects it.</summary>
     private static readonly (string Name, int Minutes, Needs Needs, string[] Classes)[] s_endToEnd =

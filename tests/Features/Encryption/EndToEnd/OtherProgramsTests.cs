@@ -70,9 +70,24 @@ public sealed class OtherProgramsTests(OtherProgramsLab lab) : IClassFixture<Oth
             EncryptedNodes.Timeout);
         one.MustPing(other.Address);
         Assert.All(lab.Nodes, node => node.Agent!.Pause());
+        try
+        {
+            await MustRefusePlaintextAsync(one, other);
+        }
+        finally
+        {
+            Assert.All(lab.Nodes, node => node.Agent!.Resume());
+        }
+        LabWait.Until(() => one.Pings(other.Address), "the agents repair their rules", EncryptedNodes.Timeout);
+        await lab.First.WaitForEventAsync<EncryptionInterrupted>(e => e.Finding.EndsWith("so plaintext could leave", StringComparison.Ordinal),
+            "the gap is journalled", EncryptedNodes.Timeout);
+    }
+
+    private async Task MustRefusePlaintextAsync(Pod one, Pod other)
+    {
         Assert.All(lab.Nodes, node => node.Namespace.Run("nft", "flush", "ruleset"));
         lab.First.Namespace.Ip("rule", "delete", "priority", "6413");
-        using var underlay = await PacketCapture.StartAsync(lab.Second.Namespace, "eth0", bytes: 200);
+        using var underlay = await PacketCapture.StartAsync(lab.Underlay.Namespace, LabUnderlay.Device, bytes: 200);
         var before = EchoRequests();
 
         MarkedTraffic.Ping(one.Namespace, other.Address);
@@ -85,10 +100,6 @@ public sealed class OtherProgramsTests(OtherProgramsLab lab) : IClassFixture<Oth
         LabWait.Until(() => underlay.Count("udp port 4789").Packets > 0 && underlay.Count($"icmp and dst {other.Address}").Packets > 0,
             "plaintext has arrived");
         Assert.Equal(before, EchoRequests());
-        Assert.All(lab.Nodes, node => node.Agent!.Resume());
-        LabWait.Until(() => one.Pings(other.Address), "the agents repair their rules", EncryptedNodes.Timeout);
-        await lab.First.WaitForEventAsync<EncryptionInterrupted>(e => e.Finding.EndsWith("so plaintext could leave", StringComparison.Ordinal),
-            "the gap is journalled", EncryptedNodes.Timeout);
 
         string EchoRequests() => other.Namespace.Run("sh", "-c", "nstat -asz IcmpInEchos | awk '/Icmp/ { print $2 }'");
     }
