@@ -19,7 +19,7 @@ public sealed class ViewTests(MadeUpPage made)
         ("/", "2 nodes"), ("/reach", "source and destination"), (Colourful, "What to do"),
         ("/pods", MadeUpJournals.Client), ($"/pods?on=pod:{MadeUpJournals.Client}", "10.244.1."), ("/policies", "lock-database"),
         ("/changes", "lock-database"), ("/event?node=node-b&nr=2", "br-fabric"), ("/flows", "No flow record"), ("/services", "No Service"),
-        ("/addresses", "no LoadBalancer IP"), ("/nodes", "node-b"),
+        ("/addresses", "no virtual IP"), ("/nodes", "node-b"),
     ];
 
     [SkippableTheory]
