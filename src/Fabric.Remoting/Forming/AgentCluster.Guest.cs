@@ -12,7 +12,7 @@ public sealed partial class AgentCluster
     {
         await using var system = await StartAsync(seat: null, cancellationToken);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var connected = new ClientConnection(system.System, options.Node, _sightings.Guests, time).RunAsync(() => _status.Members, end.Token);
+        var connected = new ClientConnection(system.System, options.Node, _observations.Guests, time).RunAsync(() => _status.Members, end.Token);
         try
         {
             var renewals = FrozenDictionary<string, long>.Empty;

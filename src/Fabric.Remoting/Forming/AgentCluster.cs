@@ -40,7 +40,7 @@ public sealed partial class AgentCluster(
     private readonly MemberSlotSelector _plan = new(options.Seats, options.ControlSeats);
     private readonly SlotRecord _vacant = new(options.Node, Guid.NewGuid().ToString("N"));
     private readonly Trouble _trouble = new(report);
-    private readonly MemberObservations _sightings = new(time);
+    private readonly MemberObservations _observations = new(time);
     private IPEndPoint _endPoint = options.EndPoint;
     private bool _joinsFirstPart;
     private volatile AgentClusterStatus _status = new(null, null, 0, []);
@@ -48,22 +48,22 @@ public sealed partial class AgentCluster(
     public AgentClusterStatus Status => _status;
 
     /// <summary>Raised when <see cref="Status"/> or <see cref="Members"/> has changed.</summary>
-    public ChangeSignal StatusChanged => _sightings.Changed;
+    public ChangeSignal StatusChanged => _observations.Changed;
 
     /// <summary>The cluster's members as Akka on this agent sees them, in the order of their names; empty for an agent without a seat.</summary>
-    public ImmutableArray<AgentObservation> Members => _sightings.Seen;
+    public ImmutableArray<AgentObservation> Members => _observations.Seen;
 
     /// <summary>The nodes whose agents this one hears of, as members or through them; null if it is no member.</summary>
     public FrozenSet<string>? Heard => _status.IsUp
-        ? Members.Where(m => m.IsReachable).Select(m => m.Node).Concat(_sightings.Guests.Present).ToFrozenSet(StringComparer.Ordinal)
+        ? Members.Where(m => m.IsReachable).Select(m => m.Node).Concat(_observations.Guests.Present).ToFrozenSet(StringComparer.Ordinal)
         : null;
 
     /// <summary>The nodes whose agents are fit to run the cluster's singletons, the first choice first; empty while none is known.</summary>
     /// <remarks>A member finds all fit that it reaches, and does not wait until the others are judged. Who is none goes by the store.</remarks>
-    public ImmutableArray<string> Candidates => _status is { IsUp: true } ? _sightings.Candidates : _status.ControlNodes;
+    public ImmutableArray<string> Candidates => _status is { IsUp: true } ? _observations.Candidates : _status.ControlNodes;
 
     /// <summary>Whether the others hear of this agent. One that is cut off finds most of them unreachable.</summary>
-    public bool IsHeard => _sightings.Guests.IsAttended || _status.IsUp
+    public bool IsHeard => _observations.Guests.IsAttended || _status.IsUp
         && Members.Any(m => m.Node == options.Node && m.IsReachable) && Members.Count(m => m.IsReachable) * 2 > Members.Length;
 
     public TransportCounters Counters { get; } = new();
@@ -223,9 +223,9 @@ public sealed partial class AgentCluster(
             {
                 builder.WithActors((system, _) =>
                 {
-                    system.ActorOf(Props.Create(() => new MembersActor(_sightings)), "members");
+                    system.ActorOf(Props.Create(() => new MembersActor(_observations)), "members");
                     if (seat is not null)
-                        system.ActorOf(Props.Create(() => new GuestsActor(_sightings.Guests, time)), GuestsActor.Name);
+                        system.ActorOf(Props.Create(() => new GuestsActor(_observations.Guests, time)), GuestsActor.Name);
                     if (options.System.Answers is { } answers)
                         system.ActorOf(Props.Create(() => new AnswersActor(answers)), AnswersActor.Name);
                 });

@@ -6,7 +6,7 @@ using Fabric.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>Keeps a client, an agent without a member slot, connected to a member, so that the cluster knows about it.</summary>
-internal sealed class ClientConnection(ActorSystem system, string node, ClientObservations sightings, TimeProvider time)
+internal sealed class ClientConnection(ActorSystem system, string node, ClientObservations observations, TimeProvider time)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromSeconds(4);
 
@@ -26,7 +26,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
         finally
         {
-            sightings.IsAttended = false;
+            observations.IsAttended = false;
         }
     }
 
@@ -41,10 +41,10 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         {
             do
             {
-                sightings.IsAttended = await IsAnsweredAsync(client, cancellationToken);
+                observations.IsAttended = await IsAnsweredAsync(client, cancellationToken);
                 await Quiet.Delay(AskEvery, time, cancellationToken);
             }
-            while (sightings.IsAttended && !cancellationToken.IsCancellationRequested);
+            while (observations.IsAttended && !cancellationToken.IsCancellationRequested);
         }
         finally
         {

@@ -19,14 +19,14 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
     /// <summary>What a member has said counts for so long. It may have died, and its guests go to others then.</summary>
     private static readonly TimeSpan CountsFor = TimeSpan.FromSeconds(15);
 
-    private readonly ClientObservations _sightings;
+    private readonly ClientObservations _observations;
     private readonly TimeProvider _time;
     private readonly HashSet<string> _here = new(StringComparer.Ordinal);
     private readonly Dictionary<Address, (GuestsHere Said, long At)> _there = [];
 
-    public GuestsActor(ClientObservations sightings, TimeProvider time)
+    public GuestsActor(ClientObservations observations, TimeProvider time)
     {
-        (_sightings, _time) = (sightings, time);
+        (_observations, _time) = (observations, time);
         Receive<ClusterClients>(clients =>
         {
             foreach (var client in clients.ClusterClientsList)
@@ -69,7 +69,7 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(Due), new Due(), TellEvery);
     }
 
-    protected override void PostStop() => _sightings.Present = FrozenSet<string>.Empty;
+    protected override void PostStop() => _observations.Present = FrozenSet<string>.Empty;
 
     private void Tell()
     {
@@ -78,7 +78,7 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
             Context.ActorSelection($"{member.Address}/user/{Name}").Tell(said);
     }
 
-    private void Count() => _sightings.Present = _there.Values.SelectMany(t => t.Said.Nodes).ToFrozenSet(StringComparer.Ordinal);
+    private void Count() => _observations.Present = _there.Values.SelectMany(t => t.Said.Nodes).ToFrozenSet(StringComparer.Ordinal);
 
     private sealed record Due;
 }

@@ -12,14 +12,14 @@ internal sealed class MembersActor : ReceiveActor
     private const string ReachabilityChanged = "Akka.Cluster.ClusterEvent+ReachabilityChanged, Akka.Cluster";
     private const string Reachability = "Akka.Cluster.Reachability, Akka.Cluster";
 
-    private readonly MemberObservations _sightings;
+    private readonly MemberObservations _observations;
     private readonly Dictionary<UniqueAddress, Member> _members = [];
     private readonly string _self = MemberRoles.NodeOf(AkkaCluster.Get(Context.System).SelfMember);
     private object? _reachability;
 
-    public MembersActor(MemberObservations sightings)
+    public MembersActor(MemberObservations observations)
     {
-        _sightings = sightings;
+        _observations = observations;
         Receive<ClusterEvent.IMemberEvent>(Follow);
         // Akka.NET tells in public that a member is unreachable, and only in this event for whom.
         Receive(Type.GetType(ReachabilityChanged, throwOnError: true)!, changed =>
@@ -35,7 +35,7 @@ internal sealed class MembersActor : ReceiveActor
     protected override void PostStop()
     {
         AkkaCluster.Get(Context.System).Unsubscribe(Self);
-        _sightings.See([]);
+        _observations.See([]);
     }
 
     private void Follow(ClusterEvent.IMemberEvent e)
@@ -61,7 +61,7 @@ internal sealed class MembersActor : ReceiveActor
                 Format = MemberRoles.FormatOf(member),
             }),
         ];
-        _sightings.See(members, _self);
+        _observations.See(members, _self);
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Reachability")]
