@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.KubernetesApi;
 
 /// <summary>
-/// An API server over HTTP/1.1 and HTTP/2 on an <see cref="ApiState"/>, which kubectl and the usual clients take for one: discovery,
-/// tables, watches, credentials, and what goes wrong on demand.
+/// An API server over HTTP/1.1 and HTTP/2 on an <see cref="ApiState"/>, with watches, credentials and injected faults.
+/// It has no discovery, so it serves Fabric's client but not kubectl.
 /// </summary>
 /// <remarks>
 /// It answers JSON, also where protobuf would be preferred. Whoever is authenticated may do everything: there is no RBAC. Any

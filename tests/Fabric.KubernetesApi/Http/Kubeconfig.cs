@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Fabric.KubernetesApi;
 
-/// <summary>Writes what kubectl and others need to reach a server.</summary>
+/// <summary>Writes what a client needs to reach a server.</summary>
 public static class Kubeconfig
 {
     /// <summary>A kubeconfig with one context; it is JSON, which YAML readers read.</summary>
