@@ -52,6 +52,13 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
     public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsTimeout);
 
+    /// <summary>Whether this agent has a member slot.</summary>
+    public bool IsMember => _cluster?.Status.Seat is not null;
+
+    /// <summary>Whether this agent would become the leader if the present one failed.</summary>
+    public bool IsSuccessorOf(NodeName leader) =>
+        _cluster is { Status.IsUp: true } cluster && cluster.Candidates.FirstOrDefault(node => node != leader.Value) == options.NodeName.Value;
+
     public RemotingStatus Read()
     {
         var cluster = _cluster;
@@ -127,16 +134,19 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (_cluster is not { Status: { System: { } system } status } cluster)
             throw new IOException("this agent is not connected to the others");
         var isMember = status.Seat is not null;
-        var place = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address
-            : status.Members is { IsDefaultOrEmpty: false } members ? members[Random.Shared.Next(members.Length)]
-            : null;
+        var place = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
         if (place is null)
             throw new IOException("no agent is known to run the singletons");
         using var silent = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watching = isMember ? CancelWhenSilentAsync(cluster, holder!.Value, silent) : Task.CompletedTask;
         try
         {
-            await RemoteAnswer.CopyAsync(system, place, question(isMember), begin, answer, silent.Token);
+            await RemoteAnswer.CopyAsync(system, place, question(isMember), Begin, answer, silent.Token);
+        }
+        catch (IOException)
+        {
+            cluster.Contacts.Unreachable(place);
+            throw;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -146,6 +156,15 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         {
             await silent.CancelAsync();
             await watching;
+        }
+
+        void Begin(int code)
+        {
+            if (code == (int)HttpStatusCode.OK)
+                cluster.Contacts.Served();
+            else
+                cluster.Contacts.Refused(place);
+            begin(code);
         }
     }
 
@@ -226,7 +245,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
                 if (cluster.Status.IsUp)
                     _trouble = null;
                 _contact.Note(HasContact(cluster));
-                placement.Propose(cluster.Candidates);
+                placement.Propose(cluster.Candidates, cluster.IsConnectedClient);
                 heard.Hear(cluster.IsHeard, cluster.Heard);
                 changes.Raise();
             }

@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -22,7 +21,7 @@ public sealed class ReachableAgents(TimeProvider time)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _silentSince = new(StringComparer.Ordinal);
-    private FrozenSet<string>? _heard;
+    private IReadOnlySet<string>? _heard;
     private long _since;
     private bool _isHeardHere;
     private bool _isHolderListening;
@@ -52,7 +51,7 @@ public sealed class ReachableAgents(TimeProvider time)
 
     /// <param name="isHeardHere">Whether the others hear of this agent.</param>
     /// <param name="heard">The nodes whose agents are heard of; null if this agent can't tell.</param>
-    public void Hear(bool isHeardHere, FrozenSet<string>? heard)
+    public void Hear(bool isHeardHere, IReadOnlySet<string>? heard)
     {
         lock (_gate)
         {

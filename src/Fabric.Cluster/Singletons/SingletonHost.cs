@@ -26,6 +26,9 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     TimeProvider time, Action<string> report, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
     SingletonPlacement? placement = null, ReachableAgents? heard = null)
 {
+    /// <summary>How often a client reads the lease. If thousands watched it, the store would send each renewal to all of them.</summary>
+    private static readonly TimeSpan ClientReadsEvery = TimeSpan.FromMinutes(10);
+
     private bool? _wasFit;
     private string? _storeFault;
 
@@ -71,6 +74,17 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
 
     private async Task<HeldLease> AcquireAsync(CancellationToken cancellationToken)
     {
+        while (true)
+        {
+            if (await CompeteAsync(cancellationToken) is { } held)
+                return held;
+            await placement!.Changed.UntilAsync(() => !placement.IsClient, ClientReadsEvery, time, cancellationToken);
+        }
+    }
+
+    /// <returns>Null if this agent is a client, and the leader has nothing to report.</returns>
+    private async Task<HeldLease?> CompeteAsync(CancellationToken cancellationToken)
+    {
         var held = new HeldLease(store, SingletonLeaseRecord.LeaseName, settings.LeaseDuration, time,
             lease => SingletonLeaseRecord.TryDecode(lease.Value.Span) is { } holder && holder with { StoreFault = null, IsListening = false } == self);
         var watcher = new LeaseWatcher(store, SingletonLeaseRecord.LeaseName, time, report);
@@ -83,7 +97,8 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             while (true)
             {
                 var seen = watcher.Changed.Count;
-                Hear(watcher.Observer);
+                if (Hear(watcher.Observer) is { IsListening: true, StoreFault: null } && placement is { IsClient: true })
+                    return null;
                 TimeSpan? wait = watcher.Observer.IsReady ? Turn(watcher.Observer, held, ref freeSince) : null;
                 if (wait <= TimeSpan.Zero)
                 {
@@ -117,7 +132,9 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         if (observed is null or { Liveness: LeaseLiveness.Expired })
         {
             freeSince ??= time.GetTimestamp();
-            return placement?.IsFirst(self.Node) is false ? settings.LeaseDuration - time.GetElapsedTime(freeSince.Value) : TimeSpan.Zero;
+            // The first choice, then the other members, and last the clients.
+            var turn = placement is { IsClient: true } ? 3 : placement?.IsFirst(self.Node) is false ? 1 : 0;
+            return settings.LeaseDuration * turn - time.GetElapsedTime(freeSince.Value);
         }
         freeSince = null;
         // A holder that only the agents do not reach goes on renewing it.
@@ -133,7 +150,8 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         return record;
     }
 
-    private void Hear(LeaseObserver observer)
+    /// <returns>The holder; null if there is none.</returns>
+    private SingletonLeaseRecord? Hear(LeaseObserver observer)
     {
         var holder = observer.Look().Where(o => o.Liveness != LeaseLiveness.Expired)
             .Select(o => SingletonLeaseRecord.TryDecode(o.Lease.Value.Span)).FirstOrDefault();
@@ -141,6 +159,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         if (holder is not null)
             heard?.Follow(holder.IsListening);
         Fault(holder?.StoreFault is { } fault ? $"node {holder.Node}, which writes for the cluster, can't: {fault}" : null);
+        return holder;
     }
 
     private async Task ServeAsync(HeldLease held, CancellationToken cancellationToken)

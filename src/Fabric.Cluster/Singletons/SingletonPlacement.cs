@@ -13,9 +13,13 @@ public sealed class SingletonPlacement
 {
     private readonly Lock _gate = new();
     private ImmutableArray<string> _candidates = [];
+    private volatile bool _isClient;
 
     /// <summary>Raised when others are proposed.</summary>
     public ChangeSignal Changed { get; } = new();
+
+    /// <summary>Whether this agent is a client of a member that responds. The members then see to it that there is a leader.</summary>
+    internal bool IsClient => _isClient;
 
     private ImmutableArray<string> Candidates
     {
@@ -27,13 +31,14 @@ public sealed class SingletonPlacement
     }
 
     /// <param name="candidates">Names of nodes, the first choice first; empty: this agent knows of nobody, and takes the lease whenever it is free.</param>
-    public void Propose(ImmutableArray<string> candidates)
+    /// <param name="isClient">See <see cref="IsClient"/>.</param>
+    public void Propose(ImmutableArray<string> candidates, bool isClient = false)
     {
         lock (_gate)
         {
-            if (candidates.SequenceEqual(_candidates))
+            if (candidates.SequenceEqual(_candidates) && isClient == _isClient)
                 return;
-            _candidates = candidates;
+            (_candidates, _isClient) = (candidates, isClient);
         }
         Changed.Raise();
     }

@@ -32,6 +32,7 @@ public interface IClusterStore : IJournal
     ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken);
 
     /// <summary>All leases whose names begin with <paramref name="prefix"/>, ordered by name (ordinal).</summary>
+    /// <param name="prefix">Empty, or with the whole first segment of the names, which ends before a slash.</param>
     ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken);
 
     /// <summary>

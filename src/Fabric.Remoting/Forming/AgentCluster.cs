@@ -1,4 +1,3 @@
-using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json;
@@ -54,8 +53,8 @@ public sealed partial class AgentCluster(
     public ImmutableArray<AgentObservation> Members => _observations.Seen;
 
     /// <summary>The nodes whose agents this one hears of, as members or through them; null if it is no member.</summary>
-    public FrozenSet<string>? Heard => _status.IsUp
-        ? Members.Where(m => m.IsReachable).Select(m => m.Node).Concat(_observations.Guests.Present).ToFrozenSet(StringComparer.Ordinal)
+    public IReadOnlySet<string>? Heard => _status.IsUp
+        ? _observations.Clients.Present.Union(Members.Where(m => m.IsReachable).Select(m => m.Node))
         : null;
 
     /// <summary>The nodes whose agents are fit to run the cluster's singletons, the first choice first; empty while none is known.</summary>
@@ -63,8 +62,14 @@ public sealed partial class AgentCluster(
     public ImmutableArray<string> Candidates => _status is { IsUp: true } ? _observations.Candidates : _status.ControlNodes;
 
     /// <summary>Whether the others hear of this agent. One that is cut off finds most of them unreachable.</summary>
-    public bool IsHeard => _observations.Guests.IsAttended || _status.IsUp
+    public bool IsHeard => IsConnectedClient || _status.IsUp
         && Members.Any(m => m.Node == options.Node && m.IsReachable) && Members.Count(m => m.IsReachable) * 2 > Members.Length;
+
+    /// <summary>The member that this agent turns to while it is a client.</summary>
+    public MemberChoice Contacts { get; } = new(options.Node);
+
+    /// <summary>Whether this agent is a client that is connected to a member.</summary>
+    public bool IsConnectedClient => _observations.Clients.IsAttended;
 
     public TransportCounters Counters { get; } = new();
 
@@ -81,7 +86,7 @@ public sealed partial class AgentCluster(
             try
             {
                 if (!await BeMemberAsync(cancellationToken))
-                    await BeGuestAsync(cancellationToken);
+                    await BeClientAsync(cancellationToken);
             }
             catch (InvalidOperationException e)
             {
@@ -171,6 +176,7 @@ public sealed partial class AgentCluster(
                 if (epoch == 0 && system.Cluster.SelfMember.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
                     (epoch, _joinsFirstPart) = (founded > 0 ? founded : EpochOf(system, look), false);
                 status = Seen(status, look);
+                seat.Record = seat.Record with { IsRenewedRarely = _plan.MayRenewRarely(look, seat.Number, epoch) };
                 if (_plan.MovesUp(look, seat.Number, options.Node))
                     return "a control plane member slot is free: this agent takes it";
                 if (HasComeApart(look, epoch))
@@ -225,7 +231,7 @@ public sealed partial class AgentCluster(
                 {
                     system.ActorOf(Props.Create(() => new MembersActor(_observations)), "members");
                     if (seat is not null)
-                        system.ActorOf(Props.Create(() => new GuestsActor(_observations.Guests, time)), GuestsActor.Name);
+                        system.ActorOf(Props.Create(() => new ClientsActor(_observations.Clients, time)), ClientsActor.Name);
                     if (options.System.Answers is { } answers)
                         system.ActorOf(Props.Create(() => new AnswersActor(answers)), AnswersActor.Name);
                 });
@@ -269,7 +275,8 @@ public sealed partial class AgentCluster(
         {
             Members = [.. up.Select(s => Address.Parse(s.Record!.Address))],
             ControlNodes = [.. up.Where(s => _plan.IsControl(s.Number)).Select(s => s.Record!.Node)],
-            Apart = [.. look.Seats.Where(s => s is { IsAlive: true, Record: { Address: not null } r } && !known.Contains(r.Node)).Select(s => s.Record!.Node)],
+            Apart = [.. look.Seats.Where(s => s is { IsAlive: true, Record: { Address: not null, IsRenewedRarely: false } r } && !known.Contains(r.Node))
+                .Select(s => s.Record!.Node)],
         };
     }
 

@@ -7,7 +7,7 @@ namespace Fabric.Remoting;
 /// <param name="System">Null: there is none at the moment. Another one takes its place whenever it was downed.</param>
 /// <param name="Seat">Null: all seats are taken, and it is no member.</param>
 /// <param name="Epoch">Of the cluster that it is up in; 0: in none.</param>
-/// <param name="Members">Some members' addresses, for agents that are none: a ClusterClient's contacts.</param>
+/// <param name="Members">The members' addresses, according to the store.</param>
 public sealed record AgentClusterStatus(ActorSystem? System, int? Seat, long Epoch, ImmutableArray<Address> Members)
 {
     /// <summary>The nodes whose agents are control members by their records in the store, in the order of their seats.</summary>

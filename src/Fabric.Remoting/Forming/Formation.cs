@@ -17,7 +17,7 @@ internal static class Formation
         if (epoch > 0)
             return epoch < newest ? new Step.Leave(newest) : new Step.Stay();
         var members = look.Seats
-            .Where(s => s is { IsAlive: true, Record: { Address: not null } r } && r.Epoch == newest && newest > 0 && r.Node != node)
+            .Where(s => s is { IsAlive: true, Record: { Address: not null, IsRenewedRarely: false } r } && r.Epoch == newest && newest > 0 && r.Node != node)
             .Select(s => s.Record!.Address!)
             .Take(joinsFirstPart ? 1 : MostSeeds)
             .ToImmutableArray();

@@ -29,6 +29,14 @@ internal sealed record MemberSlotSelector(int Seats, int MostControlSeats)
         && look.Seats.FirstOrDefault(s => s.IsAlive && !IsControl(s.Number))?.Number == seat
         && Free(look, 0, ControlSeats, node) is not null;
 
+    /// <summary>
+    /// Whether a member may hold a long lease. Every member watches all slots, so the renewals cost the square of their number. Only the control members must
+    /// show that the cluster is alive, as long as one of them is in it.
+    /// </summary>
+    /// <param name="epoch">Of the cluster that the member is up in; 0: in none.</param>
+    public bool MayRenewRarely(ClusterSnapshot look, int seat, long epoch) =>
+        !IsControl(seat) && epoch > 0 && look.Seats.Any(s => s.IsAlive && IsControl(s.Number) && s.Record?.Epoch == epoch);
+
     /// <summary>Each agent starts searching at a different slot, so that a hundred agents that start at once do not all try the same one.</summary>
     private static (int, long)? Free(ClusterSnapshot look, int first, int end, string node)
     {

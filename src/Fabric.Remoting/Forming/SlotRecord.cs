@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Remoting;
 
@@ -10,6 +11,10 @@ namespace Fabric.Remoting;
 internal sealed record SlotRecord(string Node, string Instance, string? Address = null, int Uid = 0, long Epoch = 0)
 {
     private const string NamePrefix = RemotingJson.Prefix + "seat-";
+
+    /// <summary>The lease is a long one, so it does not show that the agent is alive.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRenewedRarely { get; init; }
 
     public static string LeaseName(int seat) => string.Create(CultureInfo.InvariantCulture, $"{NamePrefix}{seat:000}");
 

@@ -14,13 +14,13 @@ internal sealed class MemberObservations
     public MemberObservations(TimeProvider time)
     {
         _time = time;
-        Guests = new ClientObservations(Changed);
+        Clients = new ClientObservations(Changed);
     }
 
     public ChangeSignal Changed { get; } = new();
 
     /// <summary>The clients: agents without a member slot.</summary>
-    public ClientObservations Guests { get; }
+    public ClientObservations Clients { get; }
 
     /// <summary>Sorted by node name. Returns the same array until an observation changes.</summary>
     public ImmutableArray<AgentObservation> Seen => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _seen));

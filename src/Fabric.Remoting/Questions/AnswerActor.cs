@@ -14,18 +14,22 @@ internal sealed class AnswerActor : ReceiveActor
     /// <summary>After this time a part is given as it is: the rest of the answer may be far away, as when somebody watches.</summary>
     private static readonly TimeSpan GivenWithin = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>The same for a lasting answer, whose changes are waited for.</summary>
+    private static readonly TimeSpan ChangeGivenWithin = TimeSpan.FromMilliseconds(20);
+
     /// <summary>After this time without news an empty part says that the answer goes on.</summary>
     private static readonly TimeSpan SilentFor = TimeSpan.FromSeconds(5);
 
     private readonly IAnswers _answers;
     private readonly long _number;
+    private readonly TimeSpan _givenWithin;
     private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: PartBytes, resumeWriterThreshold: PartBytes / 2));
     private readonly CancellationTokenSource _end = new();
     private int _status = 500;
 
-    public AnswerActor(IAnswers answers, long number)
+    public AnswerActor(IAnswers answers, long number, bool isLasting)
     {
-        (_answers, _number) = (answers, number);
+        (_answers, _number, _givenWithin) = (answers, number, isLasting ? ChangeGivenWithin : GivenWithin);
         Receive<QuestionMessage.Ask>(ask =>
         {
             _ = WriteAsync(ask.Text);
@@ -58,7 +62,7 @@ internal sealed class AnswerActor : ReceiveActor
 
     private async Task<Given> ReadAsync(IActorRef to)
     {
-        var read = await WithinAsync(GivenWithin, () => _pipe.Reader.ReadAtLeastAsync(PartBytes));
+        var read = await WithinAsync(_givenWithin, () => _pipe.Reader.ReadAtLeastAsync(PartBytes));
         if (read.Buffer.IsEmpty && !read.IsCompleted && !_end.IsCancellationRequested)
         {
             _pipe.Reader.AdvanceTo(read.Buffer.End);

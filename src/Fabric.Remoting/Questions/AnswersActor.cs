@@ -14,8 +14,8 @@ internal sealed class AnswersActor : ReceiveActor
     /// <summary>At the same time, whoever asks. Each holds at most two parts.</summary>
     public const int MostAnswers = 32;
 
-    /// <summary>The same for answers that last (<see cref="IAnswers.IsLasting"/>): one for each member, or for each agent that reports to this one.</summary>
-    public const int MostLasting = 1024;
+    /// <summary>The same for answers that last (<see cref="IAnswers.IsLasting"/>): a few for each member, and for each client of this one.</summary>
+    public const int MostLasting = 2048;
 
     private readonly Dictionary<long, (IActorRef Actor, bool IsLasting)> _answers = [];
 
@@ -31,7 +31,7 @@ internal sealed class AnswersActor : ReceiveActor
             }
             // Random, so that nobody takes another's answer by guessing.
             var number = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8));
-            var answer = Context.ActorOf(Props.Create(() => new AnswerActor(answers, number)));
+            var answer = Context.ActorOf(Props.Create(() => new AnswerActor(answers, number, isLasting)));
             Context.WatchWith(answer, new Ended(number));
             _answers[number] = (answer, isLasting);
             answer.Forward(ask);

@@ -27,6 +27,11 @@ public static class RemoteAnswer
             {
                 part = await answers.Ask<QuestionMessage.Part>(wanted, PartWithin, cancellationToken);
             }
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && wanted is QuestionMessage.Next next)
+            {
+                answers.Tell(new QuestionMessage.Enough(next.Answer));
+                throw;
+            }
             catch (Exception e) when (e is AskTimeoutException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
             {
                 throw new IOException($"the agent at {agent.Host}:{agent.Port} did not answer within {PartWithin.TotalSeconds:0} s", e);

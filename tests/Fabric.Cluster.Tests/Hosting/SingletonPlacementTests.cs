@@ -83,6 +83,25 @@ public sealed class SingletonPlacementTests
     });
 
     [Fact]
+    public void A_connected_client_does_not_follow_the_lease_until_it_loses_its_member() => SimulatedLoop.Run(async time =>
+    {
+        var store = new MemoryClusterStore();
+        var leader = new SingletonLeaseRecord(new NodeName("leader"), "uid-leader", 1) { IsListening = true };
+        await store.PutLeaseAsync(SingletonLeaseRecord.LeaseName, leader.Encode(), Lease, 0, CancellationToken.None);
+        var nodes = Start(time, out var runs, store);
+        foreach (var node in nodes)
+            node.Placement!.Propose(["leader"], isClient: true);
+
+        await Task.Delay(10 * Lease, time);
+        Assert.DoesNotContain(nodes, n => n.IsHolder);
+
+        nodes[0].Placement!.Propose([]);
+        await Until(time, () => nodes[0].IsHolder);
+        Assert.True(time.Elapsed < 12 * Lease, $"took {time.Elapsed}");
+        await StopAsync(nodes, runs);
+    });
+
+    [Fact]
     public void Whatever_is_chosen_one_agent_runs_them_at_a_time_and_one_does_at_last()
     {
         for (var seed = 1; seed <= 50; seed++)

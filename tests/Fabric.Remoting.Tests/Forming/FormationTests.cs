@@ -169,6 +169,27 @@ public sealed class FormationTests
         Assert.False(Formation.IsElsewhere(Look(), 4, ["b", "c"]));
     }
 
+    [Fact]
+    public void An_ordinary_member_renews_rarely_only_while_a_control_member_is_in_its_cluster()
+    {
+        var plan = new MemberSlotSelector(100, 7);
+        Seated(0, new SlotRecord("a", "i", AddressA, 1, 4));
+
+        Assert.True(plan.MayRenewRarely(Look(), 9, 4));
+        Assert.False(plan.MayRenewRarely(Look(), 1, 4));
+        Assert.False(plan.MayRenewRarely(Look(), 9, 3));
+        _time.Advance(Duration);
+        Assert.False(plan.MayRenewRarely(Look(), 9, 4));
+    }
+
+    [Fact]
+    public void A_long_lease_does_not_keep_others_from_founding_a_cluster()
+    {
+        Seated(9, new SlotRecord("b", "i", AddressB, 1, 4) { IsRenewedRarely = true });
+
+        Assert.Equal(new Formation.Step.Found(5), Decide("a"));
+    }
+
     private Formation.Step Decide(string node, long epoch = 0) => Formation.Decide(Look(), node, epoch);
 
     private ClusterSnapshot Look() => ClusterSnapshot.Of(_observer.Look());

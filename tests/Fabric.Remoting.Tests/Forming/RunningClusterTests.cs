@@ -160,22 +160,22 @@ public sealed class RunningClusterTests : ClusterBench
         Lease = ShortLease;
         var members = await Task.WhenAll(StartAsync("node-1", seats: 2), StartAsync("node-2", seats: 2));
         await AssertOneAsync(members);
-        var guest = await StartAsync("node-3", seats: 2);
-        await Wait.UntilAsync(() => guest.Cluster.Status is { System: not null, Members.Length: 2 }, () => Story([guest]));
-        Assert.Null(guest.Cluster.Status.Seat);
+        var client = await StartAsync("node-3", seats: 2);
+        await Wait.UntilAsync(() => client.Cluster.Status is { System: not null, Members.Length: 2 }, () => Story([client]));
+        Assert.Null(client.Cluster.Status.Seat);
         foreach (var member in members)
         {
             var receptionist = ClusterClientReceptionist.Get(member.Cluster.Status.System);
             receptionist.RegisterService(await member.Cluster.Status.System!.ActorSelection(Echo.Path).ResolveOne(Wait.Deadline));
         }
 
-        var contacts = guest.Cluster.Status.Members.Select(m => new RootActorPath(m) / "system" / "receptionist").ToImmutableHashSet();
-        var client = guest.Cluster.Status.System!.ActorOf(
-            ClusterClient.Props(ClusterClientSettings.Create(guest.Cluster.Status.System).WithInitialContacts(contacts)));
-        Assert.Equal("hello", await client.Ask<string>(new ClusterClient.Send(Echo.Path, "hello"), Wait.Deadline));
+        var contacts = client.Cluster.Status.Members.Select(m => new RootActorPath(m) / "system" / "receptionist").ToImmutableHashSet();
+        var actor = client.Cluster.Status.System!.ActorOf(
+            ClusterClient.Props(ClusterClientSettings.Create(client.Cluster.Status.System).WithInitialContacts(contacts)));
+        Assert.Equal("hello", await actor.Ask<string>(new ClusterClient.Send(Echo.Path, "hello"), Wait.Deadline));
         members[0].Kill();
 
-        await AssertOneAsync(members[1], guest);
+        await AssertOneAsync(members[1], client);
     }
 
     [Fact]

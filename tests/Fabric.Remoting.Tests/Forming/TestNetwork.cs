@@ -43,6 +43,13 @@ internal sealed class TestNetwork
 
     public void Heal() => Cut();
 
+    /// <summary>To how many agents one has ever connected.</summary>
+    public int DialedBy(int port)
+    {
+        lock (_gate)
+            return _open.Where(c => c.From == port).DistinctBy(c => c.To).Count();
+    }
+
     /// <summary>Ends all connections of one agent, as the kernel does when its process has died.</summary>
     public void Drop(int port)
     {

@@ -38,10 +38,10 @@ public sealed class QuestionTests : ClusterBench
             (question, stream, cancellationToken) => stream.WriteAsync(Encoding.UTF8.GetBytes(question), cancellationToken).AsTask()) };
         var member = await StartAsync("node-1", seats: 1, system: system);
         await AssertOneAsync(member);
-        var guest = await StartAsync("node-2", seats: 1, system: system);
-        await Wait.UntilAsync(() => guest.Cluster.Status is { Seat: null, System: not null }, () => Story([guest]));
+        var client = await StartAsync("node-2", seats: 1, system: system);
+        await Wait.UntilAsync(() => client.Cluster.Status is { Seat: null, System: not null }, () => Story([client]));
 
-        foreach (var (from, to) in new[] { (member, guest), (guest, member) })
+        foreach (var (from, to) in new[] { (member, client), (client, member) })
         {
             using var answer = new MemoryStream();
             var place = AgentCluster.AddressOf(new IPEndPoint(IPAddress.Loopback, to.Port));

@@ -22,24 +22,13 @@ internal sealed class KubernetesLeases(JournalNames names)
     private const string DurationKey = "fabric.cni.dev/duration-ms";
     private const string AfterKey = "fabric.cni.dev/after";
 
-    // The one family with as many leases as there are nodes.
-    private static readonly string Many = Family(NodeLeaseRecord.Prefix);
-
     public string ObjectName(string lease) => JournalNames.Name($"{names.Cluster}-{lease}", $"{names.Cluster}\0lease\0{lease}");
 
-    /// <summary>
-    /// A query that finds every lease whose name begins with a prefix. It leaves out the nodes' leases if the prefix does not match them.
-    /// </summary>
-    public ObjectQuery Query(string prefix)
+    /// <summary>A query that finds the leases of the prefix's family, or all leases for an empty prefix.</summary>
+    public ObjectQuery Query(string prefix) => names.Journals with
     {
-        var ours = names.Journals;
-        if (prefix.Contains('/', StringComparison.Ordinal))
-            return ours with { LabelSelector = $"{ours.LabelSelector},{FamilyLabel}={JournalNames.LabelValue(Family(prefix))}" };
-        return ours with
-        {
-            LabelSelector = $"{ours.LabelSelector},{FamilyLabel}{(Many.StartsWith(prefix, StringComparison.Ordinal) ? "" : $" notin ({Many})")}",
-        };
-    }
+        LabelSelector = $"{names.Journals.LabelSelector},{FamilyLabel}{(prefix.Length == 0 ? "" : $"={JournalNames.LabelValue(Family(prefix))}")}",
+    };
 
     public LeaseObject Encode(string lease, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion, DateTimeOffset now)
     {

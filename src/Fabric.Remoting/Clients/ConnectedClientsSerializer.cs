@@ -5,8 +5,8 @@ using Akka.Serialization;
 
 namespace Fabric.Remoting;
 
-/// <summary>Writes <see cref="GuestsHere"/>: a name on each line.</summary>
-internal sealed class GuestsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+/// <summary>Writes <see cref="ConnectedClients"/>: a name on each line.</summary>
+internal sealed class ConnectedClientsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string Here = "here";
 
@@ -14,11 +14,11 @@ internal sealed class GuestsSerializer(ExtendedActorSystem system) : SerializerW
 
     public override string Manifest(object o) => Here;
 
-    public override byte[] ToBinary(object obj) => obj is GuestsHere guests
-        ? Encoding.UTF8.GetBytes(string.Join('\n', guests.Nodes))
+    public override byte[] ToBinary(object obj) => obj is ConnectedClients clients
+        ? Encoding.UTF8.GetBytes(string.Join('\n', clients.Nodes))
         : throw new SerializationException($"{obj.GetType()} is not a message about cluster clients");
 
     public override object FromBinary(byte[] bytes, string manifest) => manifest == Here
-        ? new GuestsHere([.. Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries)])
+        ? new ConnectedClients([.. Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries)])
         : throw new SerializationException($"a message '{manifest}' is not accepted");
 }

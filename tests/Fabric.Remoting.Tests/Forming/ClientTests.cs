@@ -1,7 +1,7 @@
 namespace Fabric.Remoting.Tests;
 
 /// <summary>Agents beyond the seats are no members, and the members hear of them all the same.</summary>
-public sealed class GuestTests : ClusterBench
+public sealed class ClientTests : ClusterBench
 {
     [Fact]
     [Trait("Tier", "all")]
@@ -9,15 +9,15 @@ public sealed class GuestTests : ClusterBench
     {
         var members = await Task.WhenAll(Enumerable.Range(1, 2).Select(n => StartAsync($"node-{n}", seats: 2)));
         await AssertOneAsync(members);
-        var guest = await StartAsync("node-3", seats: 2);
+        var client = await StartAsync("node-3", seats: 2);
 
-        await Wait.UntilAsync(() => members.All(m => m.Cluster.Heard?.Order().SequenceEqual(["node-1", "node-2", "node-3"]) == true) && guest.Cluster.IsHeard,
-            () => $"{Heard(members)}; {Story([.. members, guest])}");
-        Assert.Null(guest.Cluster.Heard);
-        Assert.Equal(["node-1", "node-2"], guest.Cluster.Candidates.Order());
+        await Wait.UntilAsync(() => members.All(m => m.Cluster.Heard?.Order().SequenceEqual(["node-1", "node-2", "node-3"]) == true) && client.Cluster.IsHeard,
+            () => $"{Heard(members)}; {Story([.. members, client])}");
+        Assert.Null(client.Cluster.Heard);
+        Assert.Equal(["node-1", "node-2"], client.Cluster.Candidates.Order());
         Assert.Equal(2, members[0].Cluster.Members.Length);
 
-        guest.Kill();
+        client.Kill();
         await Wait.UntilAsync(() => members.All(m => m.Cluster.Heard?.Order().SequenceEqual(["node-1", "node-2"]) == true), () => Heard(members));
     }
 
@@ -26,15 +26,28 @@ public sealed class GuestTests : ClusterBench
     {
         var members = await Task.WhenAll(Enumerable.Range(1, 3).Select(n => StartAsync($"node-{n}", seats: 3)));
         await AssertOneAsync(members);
-        var guest = await StartAsync("node-4", seats: 3);
+        var client = await StartAsync("node-4", seats: 3);
         await Wait.UntilAsync(() => members.All(m => m.Cluster.Heard?.Contains("node-4") == true), () => Heard(members));
 
         await members[0].DisposeAsync();
 
         await Wait.UntilAsync(() => members.Skip(1).All(m => m.Cluster.Heard is { } heard && heard.Contains("node-4") && !heard.Contains("node-1"))
-            && guest.Cluster.IsHeard, () => Heard(members));
+            && client.Cluster.IsHeard, () => Heard(members));
+    }
+
+    [Fact]
+    [Trait("Tier", "all")]
+    public async Task A_client_connects_to_at_most_three_members()
+    {
+        var members = await Task.WhenAll(Enumerable.Range(1, 6).Select(n => StartAsync($"node-{n}", seats: 6)));
+        await AssertOneAsync(members);
+
+        var client = await StartAsync("node-7", seats: 6);
+
+        await Wait.UntilAsync(() => members.All(m => m.Cluster.Heard?.Contains("node-7") == true), () => Heard(members));
+        Assert.InRange(Network.DialedBy(client.Port), 1, 3);
     }
 
     private static string Heard(TestAgent[] members) =>
-        string.Join("; ", members.Select(m => $"{m.Node} hears {string.Join(' ', m.Cluster.Heard ?? [])}"));
+        string.Join("; ", members.Select(m => $"{m.Node} hears {string.Join(' ', m.Cluster.Heard?.Order().ToArray() ?? [])}"));
 }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster.Tools.Client;
 using Fabric.Cluster;
@@ -12,15 +11,14 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
 
     private static readonly TimeSpan AnsweredWithin = TimeSpan.FromSeconds(4);
 
-    /// <param name="members">Some members' addresses, as last read.</param>
-    public async Task RunAsync(Func<ImmutableArray<Address>> members, CancellationToken cancellationToken)
+    public async Task RunAsync(MemberChoice members, CancellationToken cancellationToken)
     {
         try
         {
             while (!cancellationToken.IsCancellationRequested)
             {
-                if (members() is { IsEmpty: false } contacts)
-                    await StayAsync(contacts, cancellationToken);
+                if (members.Current is { } contact && !await StayAsync(contact, cancellationToken))
+                    members.Unreachable(contact);
                 await Quiet.Delay(AskEvery, time, cancellationToken);
             }
         }
@@ -31,20 +29,22 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
     }
 
     /// <summary>Returns when no member responds any more, because the list of members may have changed.</summary>
-    private async Task StayAsync(ImmutableArray<Address> contacts, CancellationToken cancellationToken)
+    /// <param name="contact">Names the two members that the client then uses (cluster.conf).</param>
+    /// <returns>Whether a member has responded at all.</returns>
+    private async Task<bool> StayAsync(Address contact, CancellationToken cancellationToken)
     {
-        var settings = ClusterClientSettings.Create(system)
-            .WithInitialContacts([.. contacts.Select(c => new RootActorPath(c) / "system" / "receptionist")]);
+        var settings = ClusterClientSettings.Create(system).WithInitialContacts([new RootActorPath(contact) / "system" / "receptionist"]);
         // Members identify a client by the name of its actor.
         var client = system.ActorOf(ClusterClient.Props(settings), node);
         try
         {
-            do
+            var wasAttended = false;
+            while (observations.IsAttended = await IsAnsweredAsync(client, cancellationToken))
             {
-                observations.IsAttended = await IsAnsweredAsync(client, cancellationToken);
+                wasAttended = true;
                 await Quiet.Delay(AskEvery, time, cancellationToken);
             }
-            while (observations.IsAttended && !cancellationToken.IsCancellationRequested);
+            return wasAttended;
         }
         finally
         {
@@ -70,7 +70,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         try
         {
             await client.Ask<ActorIdentity>(
-                new ClusterClient.Send($"/user/{GuestsActor.Name}", new Identify(null), localAffinity: true), AnsweredWithin, cancellationToken);
+                new ClusterClient.Send($"/user/{ClientsActor.Name}", new Identify(null), localAffinity: true), AnsweredWithin, cancellationToken);
             return true;
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException)

@@ -1,4 +1,4 @@
-using System.Collections.Frozen;
+using System.Collections.Immutable;
 using Fabric.Actors;
 
 namespace Fabric.Remoting;
@@ -6,11 +6,11 @@ namespace Fabric.Remoting;
 /// <summary>This agent's view of the cluster's clients, including itself if it is one. Any thread may read it.</summary>
 internal sealed class ClientObservations(ChangeSignal changed)
 {
-    private volatile FrozenSet<string> _present = FrozenSet<string>.Empty;
+    private volatile ImmutableHashSet<string> _present = [];
     private volatile bool _isAttended;
 
     /// <summary>The nodes whose agents are connected to any member; known to control members only.</summary>
-    public FrozenSet<string> Present
+    public ImmutableHashSet<string> Present
     {
         get => _present;
         set

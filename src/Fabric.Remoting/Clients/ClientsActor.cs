@@ -1,4 +1,4 @@
-using System.Collections.Frozen;
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Client;
@@ -9,22 +9,26 @@ namespace Fabric.Remoting;
 /// <summary>
 /// On each member: follows which agents without a seat are connected here, and tells the control members, on one of which the singletons run.
 /// </summary>
-/// <remarks>Thousands of guests spread over all members, so that each has few. Akka finds out who is gone.</remarks>
-internal sealed class GuestsActor : ReceiveActor, IWithTimers
+/// <remarks>Thousands of clients spread over all members, so that each has few. Akka finds out who is gone.</remarks>
+internal sealed class ClientsActor : ReceiveActor, IWithTimers
 {
+    /// <summary>Agents of earlier releases select the actor by this name.</summary>
     public const string Name = "guests";
 
     private static readonly TimeSpan TellEvery = TimeSpan.FromSeconds(5);
 
-    /// <summary>What a member has said counts for so long. It may have died, and its guests go to others then.</summary>
+    /// <summary>What a member has said counts for so long. It may have died, and its clients go to others then.</summary>
     private static readonly TimeSpan CountsFor = TimeSpan.FromSeconds(15);
+
+    /// <summary>Reports that come within this time are counted together, because each count passes over all clients.</summary>
+    private static readonly TimeSpan CountAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly ClientObservations _observations;
     private readonly TimeProvider _time;
     private readonly HashSet<string> _here = new(StringComparer.Ordinal);
-    private readonly Dictionary<Address, (GuestsHere Said, long At)> _there = [];
+    private readonly Dictionary<Address, (ConnectedClients Said, long At)> _there = [];
 
-    public GuestsActor(ClientObservations observations, TimeProvider time)
+    public ClientsActor(ClientObservations observations, TimeProvider time)
     {
         (_observations, _time) = (observations, time);
         Receive<ClusterClients>(clients =>
@@ -43,19 +47,24 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
             if (_here.Remove(gone.ClusterClient.Path.Name))
                 Tell();
         });
-        Receive<GuestsHere>(said =>
+        Receive<ConnectedClients>(said =>
         {
+            var before = _there.GetValueOrDefault(Sender.Path.Address).Said;
             _there[Sender.Path.Address] = (said, _time.GetTimestamp());
-            Count();
+            if (before?.Nodes.SequenceEqual(said.Nodes) != true)
+                CountSoon();
         });
         Receive<Due>(_ =>
         {
             if (_here.Count > 0)
                 Tell();
             foreach (var late in _there.Where(t => _time.GetElapsedTime(t.Value.At) > CountsFor).Select(t => t.Key).ToList())
+            {
                 _there.Remove(late);
-            Count();
+                CountSoon();
+            }
         });
+        Receive<CountDue>(_ => _observations.Present = _there.Values.SelectMany(t => t.Said.Nodes).ToImmutableHashSet(StringComparer.Ordinal));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -63,22 +72,28 @@ internal sealed class GuestsActor : ReceiveActor, IWithTimers
     protected override void PreStart()
     {
         var receptionist = ClusterClientReceptionist.Get(Context.System);
-        // Guests ask this actor whether they are connected.
+        // Clients ask this actor whether they are connected.
         receptionist.RegisterService(Self);
         receptionist.Underlying.Tell(SubscribeClusterClients.Instance);
         Timers.StartPeriodicTimer(nameof(Due), new Due(), TellEvery);
     }
 
-    protected override void PostStop() => _observations.Present = FrozenSet<string>.Empty;
+    protected override void PostStop() => _observations.Present = [];
 
     private void Tell()
     {
-        var said = new GuestsHere([.. _here]);
+        var said = new ConnectedClients([.. _here]);
         foreach (var member in AkkaCluster.Get(Context.System).State.Members.Where(m => m.Status == MemberStatus.Up && m.HasRole(MemberRoles.Control)))
             Context.ActorSelection($"{member.Address}/user/{Name}").Tell(said);
     }
 
-    private void Count() => _observations.Present = _there.Values.SelectMany(t => t.Said.Nodes).ToFrozenSet(StringComparer.Ordinal);
+    private void CountSoon()
+    {
+        if (!Timers.IsTimerActive(nameof(CountDue)))
+            Timers.StartSingleTimer(nameof(CountDue), new CountDue(), CountAfter);
+    }
 
     private sealed record Due;
+
+    private sealed record CountDue;
 }

@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+
+namespace Fabric.Remoting;
+
+/// <summary>Chooses the member that a client turns to. Any thread may use it.</summary>
+/// <remarks>
+/// Akka keeps a connection until one of its agents ends. So a client stays with a few members, which rendezvous hashing spreads evenly over all clients.
+/// </remarks>
+public sealed class MemberChoice(string node)
+{
+    /// <summary>A client tries further members only after as many in a row were unreachable.</summary>
+    private const int Preferred = 3;
+
+    private readonly Lock _gate = new();
+    private ImmutableArray<Address> _ranked = [];
+    private int _position;
+    private int _unreachable;
+
+    /// <summary>Null while no member is known.</summary>
+    public Address? Current
+    {
+        get
+        {
+            lock (_gate)
+                return _ranked.IsEmpty ? null : _ranked[_position % _ranked.Length];
+        }
+    }
+
+    public void Update(IEnumerable<Address> members)
+    {
+        lock (_gate)
+        {
+            var current = Current;
+            _ranked = [.. members.OrderBy(member => BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{node} {member}"))))];
+            _position = current is not null && _ranked.IndexOf(current) is >= 0 and < Preferred and var kept ? kept : 0;
+        }
+    }
+
+    /// <summary>The member has served a request.</summary>
+    public void Served()
+    {
+        lock (_gate)
+            _unreachable = 0;
+    }
+
+    /// <summary>The member has answered that it can't serve a request.</summary>
+    public void Refused(Address member)
+    {
+        lock (_gate)
+        {
+            _unreachable = 0;
+            if (member == Current)
+                _position = (_position + 1) % Preferred;
+        }
+    }
+
+    public void Unreachable(Address member)
+    {
+        lock (_gate)
+        {
+            if (member == Current)
+                _position = ++_unreachable < Preferred ? (_position + 1) % Preferred : Math.Max(_position + 1, Preferred);
+        }
+    }
+}
