@@ -2003,6 +2003,13 @@ rules:
   - list
   - watch
 - apiGroups:
+  - apiextensions.k8s.io
+  resources:
+  - customresourcedefinitions
+  verbs:
+  - list
+  - watch
+- apiGroups:
   - policy.networking.k8s.io
   resources:
   - clusternetworkpolicies/status

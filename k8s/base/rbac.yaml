@@ -40,6 +40,10 @@ rules:
   - apiGroups: [k8s.cni.cncf.io]
     resources: [multi-networkpolicies, network-attachment-definitions]
     verbs: [list, watch]
+  # When an optional kind is installed. Polling for it would be most of what idle agents ask.
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    verbs: [list, watch]
   # Whether all of a policy is enforced.
   - apiGroups: [policy.networking.k8s.io]
     resources: [clusternetworkpolicies/status]

@@ -53,7 +53,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     public Action<ObjectKey, TKept?>? Told { get; init; }
 
     /// <summary>
-    /// Whether a cluster may lack the kind. That is no fault then: nothing is reported, there are no objects, and the kind is looked for once a minute.
+    /// Whether a cluster may lack the kind. That is no fault then: nothing is reported, there are no objects, and the informer waits for its definition.
     /// </summary>
     public bool MayBeAbsent { get; init; }
 
@@ -94,7 +94,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 _version = null;
                 Take(ImmutableSortedDictionary<ObjectKey, TKept>.Empty);
                 Heard(null);
-                await Task.Delay(AbsentPause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
+                var pause = await WaitForDefinitionAsync(cancellationToken) ? LeastPause : AbsentPause;
+                await Task.Delay(pause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
             }
             catch (KubernetesException e)
             {
@@ -109,6 +110,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                     continue;
                 if (e.Fault != ApiFault.TooManyRequests || ++_throttles > ToleratedThrottles)
                     Failed(e);
+                if (e.Fault == ApiFault.NotFound && await WaitForDefinitionAsync(cancellationToken))
+                    _backoff.Reset();
                 await PauseAsync(cancellationToken);
             }
         }
@@ -156,10 +159,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             switch (e)
             {
                 case WatchEvent<T>.Put put:
-                    var kept = keep(put.Object);
+                    var (before, kept) = (Objects, keep(put.Object));
+                    // This returns the same dictionary if it has an equal value.
                     Objects = Objects.SetItem(ObjectKey.Of(put.Object), kept);
                     Heard(put.Object.Metadata.ResourceVersion);
                     Told?.Invoke(ObjectKey.Of(put.Object), kept);
+                    if (ReferenceEquals(before, Objects))
+                        continue;
                     break;
                 case WatchEvent<T>.Deleted deleted:
                     Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
@@ -171,6 +177,23 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                     continue;
             }
             Changed.Raise();
+        }
+    }
+
+    /// <summary>Watches for the kind's CustomResourceDefinition. Polling for each absent kind would be most of what idle agents ask of the API server.</summary>
+    /// <returns>Whether it has just been created. False when the watch has ended or is not permitted, or if it exists but the kind is not served.</returns>
+    private async Task<bool> WaitForDefinitionAsync(CancellationToken cancellationToken)
+    {
+        var (definitions, named) = (CustomResourceDefinitionObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={kind}"));
+        try
+        {
+            var known = await api.ListAsync(definitions, named, limit: 0, continueFrom: null, "0", cancellationToken);
+            return known.Items.IsEmpty && await api.WatchAsync(definitions, named, known.ResourceVersion, accepted: null, cancellationToken)
+                .AnyAsync(e => e is WatchEvent<CustomResourceDefinitionObject>.Put, cancellationToken);
+        }
+        catch (KubernetesException)
+        {
+            return false;
         }
     }
 

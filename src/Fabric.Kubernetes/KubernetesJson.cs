@@ -17,6 +17,7 @@ namespace Fabric.Kubernetes;
 [JsonSerializable(typeof(NodeNetworkObject))]
 [JsonSerializable(typeof(NetworkObject))]
 [JsonSerializable(typeof(NamespaceObject))]
+[JsonSerializable(typeof(CustomResourceDefinitionObject))]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(Deletion))]
 [JsonSerializable(typeof(WatchLine))]

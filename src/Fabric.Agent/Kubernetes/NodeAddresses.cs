@@ -21,7 +21,7 @@ public static class NodeAddresses
 
     /// <summary>Gets the Node's addresses from the API, and selects the tunnel endpoints.</summary>
     /// <param name="isOwn">Whether an interface of this machine holds the address.</param>
-    /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits as long as the client does.</param>
+    /// <param name="hasFallback">Whether the agent can start without an answer. If not, a request that times out is repeated.</param>
     /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
         bool hasFallback, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
@@ -35,6 +35,11 @@ public static class NodeAddresses
             if (addresses.IsEmpty)
                 report($"Node {node} has no InternalIP that is an address of this machine");
             return addresses;
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.Timeout && !hasFallback)
+        {
+            report($"the addresses of Node {node} can't be read yet: {e.Message}");
+            return await FindAsync(api, node, isOwn, hasFallback, report, time, cancellationToken);
         }
         catch (KubernetesException e)
         {

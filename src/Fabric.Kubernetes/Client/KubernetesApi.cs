@@ -17,9 +17,12 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     /// <summary>Each request ends within this time, watches excepted.</summary>
     public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(10);
 
-    // The server ends a watch after a number of seconds in this range. It is drawn for each watch, so that not all come back at once.
-    private const int ShortestWatch = 300;
-    private const int LongestWatch = 600;
+    // The server ends a watch after a number of seconds in this range, which is its own default. It is drawn for each watch, so that not all come back at once.
+    private const int ShortestWatch = 1800;
+    private const int LongestWatch = 3600;
+
+    /// <summary>API servers send a bookmark about every minute. A watch that is silent for this long is started again, in case it was forgotten.</summary>
+    private static readonly TimeSpan WatchSilence = TimeSpan.FromMinutes(5);
 
     private readonly ApiConnection _connection;
     private readonly TimeProvider _time;
@@ -102,8 +105,8 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             ("timeoutSeconds", seconds.ToString(CultureInfo.InvariantCulture)),
         ]);
         var request = $"WATCH {kind}";
-        // The time limit ends a watch that the server has forgotten. Keep-alive finds a server whose machine is gone.
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(seconds) + Deadline, _time);
+        // Keep-alive finds a server whose machine is gone much sooner.
+        using var patience = new CancellationTokenSource(WatchSilence, _time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         using var answer = await _connection.SendAsync(HttpMethod.Get, path, null, request, Deadline, cancellationToken);
         accepted?.Invoke();
@@ -115,6 +118,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 if (!await lines.MoveNextAsync())
                     yield break;
+                patience.CancelAfter(WatchSilence);
                 e = JsonSerializer.Deserialize(lines.Current, KubernetesJson.Default.WatchLine)!.Read(kind, request);
             }
             catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

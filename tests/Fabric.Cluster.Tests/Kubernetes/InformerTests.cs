@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Fabric.Kubernetes;
+using Fabric.Messages;
 using static Fabric.Cluster.Tests.ScriptedServer;
 
 namespace Fabric.Cluster.Tests;
@@ -111,5 +112,54 @@ public sealed class InformerTests
             server.Requests.Select(r => r.Split(' ')[1]).Where(r => !r.Contains("watch=", StringComparison.Ordinal)));
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
+    [Fact]
+    public async Task An_absent_kind_is_listed_again_as_soon_as_its_definition_appears()
+    {
+        using var server = new ScriptedServer(
+            Answer("404 Not Found", """{"kind":"Status","code":404,"reason":"NotFound"}"""),
+            Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}"""),
+            Answer("200 OK", """{"type":"ADDED","object":{"metadata":{"name":"networks.fabric.cni.dev","resourceVersion":"6"}}}""" + "\n"),
+            Answer("200 OK", """{"metadata":{"resourceVersion":"7"},"items":[{"metadata":{"name":"a"}}]}"""),
+            null);
+        using var api = server.Open();
+        var informer = new Informer<NetworkObject, bool>(api, NetworkObject.Resource, ObjectQuery.All, _ => true, TimeProvider.System, _ => { })
+        {
+            MayBeAbsent = true,
+        };
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(45));
+        var running = informer.RunAsync(stop.Token);
+
+        await informer.Changed.UntilAsync(() => informer.Objects.Count == 1, stop.Token);
+
+        Assert.Contains("customresourcedefinitions?fieldSelector=metadata.name%3Dnetworks.fabric.cni.dev&watch=true", server.Requests.ElementAt(2),
+            StringComparison.Ordinal);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+    }
+
+    [Fact]
+    public async Task A_status_update_of_a_Node_is_no_change_for_the_leader()
+    {
+        const string Node = """{"metadata":{"name":"a","uid":"u","labels":{"zone":"1"}},"spec":{"podCIDRs":["10.244.0.0/24"]}}""";
+        using var server = new ScriptedServer(
+            Answer("200 OK", $$"""{"metadata":{"resourceVersion":"5"},"items":[{{Node}}]}"""),
+            Answer("200 OK", $$"""{"type":"MODIFIED","object":{{Node}} }""" + "\n" + """{"type":"ADDED","object":{"metadata":{"name":"b","uid":"v"}}}""" + "\n"),
+            null);
+        using var api = server.Open();
+        var informer = new Informer<NodeObject, NodeObservation>(api, NodeObject.Resource, ObjectQuery.All, n =>
+            new NodeObservation(new NodeName(n.Metadata.Name!), n.Metadata.Uid!, [.. (n.Spec?.PodCIDRs ?? []).Select(cidr => Cidr.Parse(cidr))])
+            {
+                Labels = n.Metadata.Labels,
+            }, TimeProvider.System, _ => { });
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(45));
+        var running = informer.RunAsync(stop.Token);
+
+        await informer.Changed.UntilAsync(() => informer.Objects.Count == 2, stop.Token);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+
+        Assert.Equal(2, informer.Changed.Count);
     }
 }
