@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>What the singletons' holder does with the leases of nodes that no longer renew them.</summary>
 /// <param name="heard">Null without a cluster of agents.</param>
-internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, LeaseObserver observer, NodeName self, ReachableAgents? heard)
+internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, NodeLeases leases, NodeName self, ReachableAgents? heard)
 {
     /// <summary>The shortest that all stores can write.</summary>
     private static readonly TimeSpan s_shortest = TimeSpan.FromSeconds(1);
@@ -15,15 +15,15 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Leas
     /// </summary>
     public async Task DeleteLeasesAsync(CancellationToken cancellationToken)
     {
-        foreach (var observed in observer.Look())
+        foreach (var (lease, liveness, record) in leases.Look())
         {
-            if (NodeLeaseRecord.TryDecode(observed.Lease.Value.Span) is not { } record
-                || record.State == NodeLeaseState.Up && observed.Liveness != LeaseLiveness.Expired
+            if (record is null
+                || record.State == NodeLeaseState.Up && liveness != LeaseLiveness.Expired
                 || term.Members.Former.GetValueOrDefault(record.Uid) is not { State: MemberState.Removed } former
                 || record.Incarnation > former.Incarnation)
                 continue;
-            if (await store.DeleteLeaseAsync(observed.Lease.Name, observed.Lease.Version, cancellationToken) is LeaseOutcome.Unknown unknown)
-                term.Report($"lease {observed.Lease.Name} of a removed node could not be deleted: {unknown.Reason}");
+            if (await store.DeleteLeaseAsync(lease.Name, lease.Version, cancellationToken) is LeaseOutcome.Unknown unknown)
+                term.Report($"lease {lease.Name} of a removed node could not be deleted: {unknown.Reason}");
         }
     }
 
@@ -37,10 +37,10 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Leas
         if (heard is not { IsListening: true })
             return next;
         var allowed = term.Settings.LeaseDuration > ReachableAgents.SilenceAllowed ? term.Settings.LeaseDuration : ReachableAgents.SilenceAllowed;
-        foreach (var (lease, liveness) in observer.Look())
+        foreach (var (lease, liveness, record) in leases.Look())
         {
             if (lease.Duration <= term.Settings.LeaseDuration || liveness == LeaseLiveness.Expired
-                || NodeLeaseRecord.TryDecode(lease.Value.Span) is not { State: NodeLeaseState.Up } record || record.Node == self
+                || record is not { State: NodeLeaseState.Up } || record.Node == self
                 || heard.SilenceOf(record.Node) is not { } silence)
                 continue;
             if (silence < allowed)

@@ -42,4 +42,11 @@ public sealed record NodeObservation(NodeName Node, string ObjectUid, ImmutableA
 
     /// <summary>By which policies may name the node.</summary>
     public ImmutableArray<IpAddress> Addresses { get; init; } = [];
+
+    /// <summary>By value, so that a kubelet's status update starts no round of the singletons.</summary>
+    public bool Equals(NodeObservation? other) => other is not null && (Node, ObjectUid) == (other.Node, other.ObjectUid)
+        && PodCidrs.SequenceEqual(other.PodCidrs) && Addresses.SequenceEqual(other.Addresses)
+        && (Labels ?? Enumerable.Empty<KeyValuePair<string, string>>()).SequenceEqual(other.Labels ?? Enumerable.Empty<KeyValuePair<string, string>>());
+
+    public override int GetHashCode() => HashCode.Combine(Node, ObjectUid);
 }

@@ -5,7 +5,7 @@ using static Fabric.Cluster.SingletonTerm;
 namespace Fabric.Cluster;
 
 /// <summary>Turns the nodes' leases into members, removes those that are gone, and finalizes an upgrade.</summary>
-internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRecord self, LeaseObserver observer)
+internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRecord self, NodeLeases observed)
 {
     // When to ask Kubernetes again if it did not answer. The other steps do not wait for that.
     private TimeSpan? _askAgain;
@@ -52,16 +52,15 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
         while (true)
         {
             var leases = ImmutableArray.CreateBuilder<LeaseObservation>();
-            foreach (var observed in observer.Look())
+            foreach (var (lease, liveness, record) in observed.Look())
             {
-                if (NodeLeaseRecord.TryDecode(observed.Lease.Value.Span) is { } record
-                    && NodeLeaseRecord.LeaseName(record.Node) == observed.Lease.Name)
+                if (record is not null && NodeLeaseRecord.LeaseName(record.Node) == lease.Name)
                 {
-                    leases.Add(new LeaseObservation(record, observed.Liveness));
+                    leases.Add(new LeaseObservation(record, liveness));
                     NameOutdated(leases[^1]);
                 }
                 else
-                    term.Report($"lease {observed.Lease.Name} holds what this version can't read");
+                    term.Report($"lease {lease.Name} holds what this version can't read");
             }
             term.Interfaces = new ClusterInterfaces(leases);
             switch (await term.Entities.Membership.AskAsync(new Membership.Command.Observe(leases.ToImmutable()), cancellationToken))

@@ -12,9 +12,15 @@ internal static class KubernetesPodCidrs
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var refused = ImmutableArray.CreateBuilder<(NodeName, string)>();
-        var holders = new SortedDictionary<Cidr, Assignment>();
+        var holders = new Dictionary<Cidr, Assignment>();
         foreach (var held in state.Assigned.Values)
-            Put(held);
+        {
+            foreach (var cidr in held.Cidrs)
+                holders[cidr] = held;
+        }
+        var taken = holders.Keys.Order().ToList();
+        var byNode = state.Assigned.Values.ToLookup(held => held.Node);
+        var added = new List<Assignment>();
         foreach (var (node, blocks) in record.Nodes.OrderBy(n => n.Node.Node).ThenBy(n => n.Node.Uid, StringComparer.Ordinal))
         {
             ImmutableArray<Cidr> cidrs = [.. blocks.Order()];
@@ -27,8 +33,10 @@ internal static class KubernetesPodCidrs
                 continue;
             }
             // A reinstalled machine has another uid, but Kubernetes gives its Node object the blocks of the earlier uid.
-            var before = holders.Values.Where(h => h.Node == node.Node && h.Uid != node.Uid).Distinct().ToList();
-            var others = holders.Where(h => h.Value.Uid != node.Uid && !before.Contains(h.Value) && cidrs.Any(c => c.Overlaps(h.Key))).ToList();
+            var before = byNode[node.Node].Concat(added.Where(h => h.Node == node.Node))
+                .Where(h => h.Uid != node.Uid && h.Cidrs.Any(cidr => holders.GetValueOrDefault(cidr) == h)).OrderBy(h => h.Cidrs.Min()).ToList();
+            var others = cidrs.SelectMany(cidr => Overlapping(taken, cidr)).Select(cidr => KeyValuePair.Create(cidr, holders[cidr]))
+                .Where(h => h.Value.Uid != node.Uid && !before.Contains(h.Value)).ToList();
             if (others is [var other, ..])
             {
                 refused.Add((node.Node, $"{string.Join(", ", cidrs)} overlaps {other.Key}, which node {other.Value.Node} still holds"));
@@ -50,15 +58,30 @@ internal static class KubernetesPodCidrs
 
         void Put(Assignment assignment)
         {
+            added.Add(assignment);
             foreach (var cidr in assignment.Cidrs)
+            {
+                if (taken.BinarySearch(cidr) is < 0 and var missing)
+                    taken.Insert(~missing, cidr);
                 holders[cidr] = assignment;
+            }
         }
 
         void Take(Assignment assignment)
         {
-            foreach (var cidr in assignment.Cidrs)
-                holders.Remove(cidr);
+            foreach (var cidr in assignment.Cidrs.Where(holders.Remove))
+                taken.RemoveAt(taken.BinarySearch(cidr));
         }
+    }
+
+    /// <param name="sorted">Blocks that do not overlap each other.</param>
+    private static IEnumerable<Cidr> Overlapping(List<Cidr> sorted, Cidr block)
+    {
+        var next = sorted.BinarySearch(block) is var found && found < 0 ? ~found : found;
+        if (next > 0 && sorted[next - 1].Overlaps(block))
+            yield return sorted[next - 1];
+        while (next < sorted.Count && sorted[next].Overlaps(block))
+            yield return sorted[next++];
     }
 
     /// <summary>

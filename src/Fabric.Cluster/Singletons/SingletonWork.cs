@@ -33,10 +33,11 @@ internal sealed class SingletonWork
         IEnumerable<SingletonControllerFactory> controllers)
     {
         (_term, _store, _watcher) = (term, store, watcher);
-        _members = new MembershipController(term, self, watcher.Observer);
+        var leases = new NodeLeases(watcher.Observer);
+        _members = new MembershipController(term, self, leases);
         _podCidrs = new PodCidrController(term);
         _meshes = [.. term.Settings.Meshes.Select(m => new MeshController(term, m, VtepMesh.Id(m.Network)))];
-        _leases = new LeaseCleaner(term, store, watcher.Observer, self.Node, heard);
+        _leases = new LeaseCleaner(term, store, leases, self.Node, heard);
         Controllers = [.. controllers.Select(create => create(term))];
     }
 

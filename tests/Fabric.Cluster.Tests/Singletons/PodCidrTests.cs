@@ -128,6 +128,20 @@ public sealed class PodCidrTests
         Assert.Equal("10.244.1.0/24, fd00:10:0:1::/64", Held("a"));
     }
 
+    [Theory]
+    [InlineData("10.244.0.0/23")]
+    [InlineData("10.244.1.128/25")]
+    [InlineData("10.244.0.0/22")]
+    public void With_kubernetes_a_block_that_overlaps_another_nodes_is_refused(string block)
+    {
+        Do(new PodCidr.Command.Configure(PodCidr.SourceKubernetes, [V4]));
+        Do(new PodCidr.Command.Record([Blocks(Node("a"), "10.244.0.0/23"), Blocks(Node("c"), "10.244.3.0/24")]));
+
+        var events = Do(new PodCidr.Command.Record([Blocks(Node("b"), block), Blocks(Node("d"), "10.244.2.0/24"), Blocks(Node("e"), "10.244.2.0/25")]));
+
+        Assert.Equal(Node("d").Uid, Assert.IsType<PodCidrEvent.PodCidrAssigned>(Assert.Single(events)).NodeUid);
+    }
+
     [Fact]
     public void Only_the_source_that_was_chosen_gives_blocks()
     {

@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+
+namespace Fabric.Cluster;
+
+/// <summary>The nodes' leases as the leader observes them. A value is decoded only when it has changed, because each round passes over all of them.</summary>
+internal sealed class NodeLeases(LeaseObserver observer)
+{
+    private Dictionary<string, (ReadOnlyMemory<byte> Value, NodeLeaseRecord? Record)> _decoded = [];
+
+    /// <returns>Each lease with its record, which is null if this version can't read it.</returns>
+    public ImmutableArray<(Lease Lease, LeaseLiveness Liveness, NodeLeaseRecord? Record)> Look()
+    {
+        var (leases, before) = (observer.Look(), _decoded);
+        _decoded = new(leases.Length, StringComparer.Ordinal);
+        foreach (var (lease, _) in leases)
+        {
+            var isKnown = before.TryGetValue(lease.Name, out var known) && known.Value.Span.SequenceEqual(lease.Value.Span);
+            _decoded[lease.Name] = (lease.Value, isKnown ? known.Record : NodeLeaseRecord.TryDecode(lease.Value.Span));
+        }
+        return [.. leases.Select(observed => (observed.Lease, observed.Liveness, _decoded[observed.Lease.Name].Record))];
+    }
+}
