@@ -148,6 +148,67 @@ public sealed class SharedPeersTests
         Assert.Equal("Pod default/job changed", member.Reasons[^1]);
     });
 
+    [Fact]
+    public void A_member_without_sets_of_its_own_relays_to_a_client() => Run(async (api, _) =>
+    {
+        var (leader, member, client) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
+        (leader.IsSingleton, member.Asks, client.Asks, client.HasSeat) = (true, leader, member, false);
+        await api.PutAsync("web-0", "web", "10.244.9.1");
+
+        client.Peers.Follow([Web]);
+
+        await client.UntilAsync(Web, "10.244.9.1/32");
+        Assert.Equal(["a"], api.Watchers.Distinct());
+    });
+
+    [Fact]
+    public void A_new_set_of_one_client_interrupts_no_other_and_is_requested_alone() => Run(async (api, _) =>
+    {
+        var (leader, member) = (api.Start("a", null), api.Start("b", null));
+        (leader.IsSingleton, member.Asks) = (true, leader);
+        var clients = Enumerable.Range(0, 50).Select(n => api.Start($"client-{n}", member)).ToArray();
+        foreach (var (n, client) in clients.Index())
+        {
+            client.HasSeat = false;
+            client.Peers.Follow([SetOf(n)]);
+            await client.UntilAsync(SetOf(n));
+        }
+        Assert.InRange(member.Requested.Sum(), 50, 500);
+        member.Requested.Clear();
+
+        clients[0].Peers.Follow([SetOf(0), Web]);
+        await api.PutAsync("web-0", "web", "10.244.9.1");
+
+        await clients[0].UntilAsync(Web, "10.244.9.1/32");
+        Assert.InRange(Assert.Single(member.Requested), 1, 7);
+        Assert.All(clients.Skip(1), client => Assert.Single(client.Requested));
+
+        static PeerSelector SetOf(int number) => PeerSelector.Parse($"pods app=app-{number} in namespace default");
+    });
+
+    [Fact]
+    public void In_a_large_cluster_the_successor_watches_in_advance_and_nobody_else_lists_pods_during_a_failover() => Run(async (api, time) =>
+    {
+        api.Nodes = 5000;
+        var (leader, successor, member) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
+        (leader.IsSingleton, successor.IsSuccessor, successor.Asks, member.Asks) = (true, true, leader, leader);
+        await api.PutAsync("web-0", "web", "10.244.9.1");
+        await api.PutAsync("db-0", "db", "10.244.9.2");
+        successor.Peers.Follow([Web]);
+        member.Peers.Follow([Web]);
+        await member.UntilAsync(Web, "10.244.9.1/32");
+        await Task.Delay(TimeSpan.FromSeconds(5), time);
+        api.Watchers.Clear();
+
+        (leader.IsSilent, member.IsCutOff) = (true, true);
+        member.Peers.Follow([Web, Db]);
+        await Task.Delay(TimeSpan.FromSeconds(45), time);
+        (successor.IsSingleton, member.Asks, member.IsCutOff) = (true, successor, false);
+
+        await member.UntilAsync(Db, "10.244.9.2/32");
+        Assert.Empty(api.Watchers);
+    });
+
     private static void Run(Func<Agents, SimulatedTime, Task> test) => SimulatedLoop.Run(async time =>
     {
         var agents = new Agents(time);
@@ -163,6 +224,8 @@ public sealed class SharedPeersTests
 
         /// <summary>Who has asked for a watch or a list of pods.</summary>
         public List<string> Watchers { get; } = [];
+
+        public int Nodes { get; set; } = 1;
 
         public Agent Start(string name, Agent? asks)
         {
@@ -180,6 +243,7 @@ public sealed class SharedPeersTests
             agent.Peers = new SharedPeers(watched, agent, () => agent.IsSingleton, time, () => 0)
             {
                 Changed = (_, because) => agent.Reasons.Add(because),
+                Nodes = () => Nodes,
             };
             _running.Add(agent.Peers.RunAsync(_ending.Token));
             return agent;
@@ -215,6 +279,13 @@ public sealed class SharedPeersTests
 
         public bool IsCutOff { get; set; }
 
+        public bool IsSuccessor { get; set; }
+
+        public bool IsMember => HasSeat;
+
+        /// <summary>The number of sets in each of its requests.</summary>
+        public List<int> Requested { get; } = [];
+
         /// <summary>Whether it does not answer.</summary>
         public bool IsSilent { get; set; }
 
@@ -235,6 +306,7 @@ public sealed class SharedPeersTests
         public async Task FollowAsync(
             ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken)
         {
+            Requested.Add(sets.Count);
             if (Asks is not { IsSilent: false } asked)
                 throw new IOException("nobody answers");
             using var call = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -12,6 +12,12 @@ namespace Fabric.Policy.Agent;
 
 internal static class PodNameParts
 {
+    /// <summary>
+    /// In a larger cluster, only a pod's own node names it. The node of a popular pod, such as a DNS server, would be asked by every agent, each over a
+    /// connection that stays open.
+    /// </summary>
+    private const int MaxNodes = 500;
+
     /// <summary>Resolves addresses to pod names, on this node and on others.</summary>
     public static IServiceCollection AddPodNames(this IServiceCollection services) => services
         .AddSingleton(s => new PodDirectory(
@@ -22,6 +28,8 @@ internal static class PodNameParts
 
     private static AskNode Through(AgentRemoting remoting, NodeFold fold) => async (node, path, cancellationToken) =>
     {
+        if (fold.State.Tunnels.Count >= MaxNodes)
+            throw new IOException($"other nodes are not asked in a cluster of more than {MaxNodes} nodes");
         var underlay = fold.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
         using var answer = new MemoryStream();
         var status = 0;

@@ -8,6 +8,12 @@ internal interface IPeerSource
     /// <summary>Whether no other agent is reachable, so that no updates will arrive.</summary>
     bool IsCutOff => false;
 
+    /// <summary>Whether this agent asks the leader itself, and so may relay to clients.</summary>
+    bool IsMember => true;
+
+    /// <summary>Whether this agent would become the leader if the present one failed.</summary>
+    bool IsSuccessor => false;
+
     /// <summary>Follows the sets until cancelled, or until the other agent stops responding.</summary>
     /// <param name="sets">Each set's name, and the digest of the locally known members; null if none are known.</param>
     /// <param name="begun">Called once an agent has accepted the request. Lines may arrive much later.</param>

@@ -15,6 +15,10 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
 
     public bool IsCutOff => remoting.IsCutOff;
 
+    public bool IsMember => remoting.IsMember;
+
+    public bool IsSuccessor => holder() is { } leader && remoting.IsSuccessorOf(leader);
+
     public async Task FollowAsync(
         ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken)
     {

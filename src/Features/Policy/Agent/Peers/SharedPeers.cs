@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes.Pods;
-using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
@@ -9,55 +8,57 @@ namespace Fabric.Policy.Agent;
 /// <remarks>
 /// <para>
 /// The last received members stay in effect while no agent sends updates. An agent that has never received a set watches the pods itself after a few
-/// seconds. So does an agent that can't reach any other, after a delay that grows with the cluster: thousands of agents listing all pods at once would be
-/// worse than stale members. An agent that can reach others waits for minutes, because updates will resume.
+/// seconds, and so does one that can't reach any other. Both delays grow with the cluster: thousands of agents listing all pods at once would be worse than
+/// stale members. An agent that can reach others waits for minutes, because updates will resume.
 /// </para>
 /// <para>Other agents never decide which pod owns the address of a local pod. Lives on the event loop.</para>
 /// </remarks>
-/// <param name="others">Null if no other agent can be queried.</param>
-/// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isSingleton, TimeProvider time, Func<double> jitter)
-    : IPeerSets
+internal sealed class SharedPeers : IPeerSets
 {
-    /// <summary>How long an agent waits to receive a set for the first time.</summary>
+    /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then watches them in advance.</summary>
+    public const int StandbyFromNodes = 500;
+
+    /// <summary>The average interval between two agents listing the pods if no agent is served.</summary>
+    private static readonly TimeSpan BetweenLists = TimeSpan.FromMilliseconds(40);
+
+    /// <summary>Before the first of them, this much time passes for each node, up to <see cref="LongestGrace"/>. A failover or a restart takes less.</summary>
+    private static readonly TimeSpan GracePerNode = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan LongestGrace = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a member keeps its clients while the leader does not serve it. Then they try other members.</summary>
+    private static readonly TimeSpan RelaysFor = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+
+    private readonly WatchedPeers _watched;
+    private readonly IPeerSource? _others;
+    private readonly Func<bool> _isLeader;
+    private readonly TimeProvider _time;
+    private readonly Func<double> _jitter;
+    private readonly PeerPublisher _publisher;
+    private readonly PeerSubscription _subscription;
+    private readonly HashSet<PeerSelector> _wanted = [];
+    private readonly Dictionary<CancellationTokenSource, bool> _streams = [];
+    private readonly AsyncSignal _wake = new();
+    private ImmutableSortedSet<PeerSelector> _own = [];
+    private long? _aloneSince;
+    private double _turn;
+
+    /// <param name="others">Null if no other agent can be queried.</param>
+    /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
+    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, Func<double> jitter)
+    {
+        (_watched, _others, _isLeader, _time, _jitter, _turn) = (watched, others, isLeader, time, jitter, jitter());
+        _publisher = new PeerPublisher(Members, Reconsider, time);
+        _subscription = new PeerSubscription(others, Watched, Received, time) { ServedChanged = _wake.Set };
+    }
+
+    /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
     public static TimeSpan FirstWithin { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The minimum time for which it trusts received members after the last contact.</summary>
     public static TimeSpan HoldsFor { get; } = TimeSpan.FromMinutes(3);
-
-    /// <summary>The average interval between two agents listing the pods if all agents are cut off from each other.</summary>
-    private static readonly TimeSpan BetweenLists = TimeSpan.FromMilliseconds(40);
-
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
-
-    /// <summary>Changes within this interval are sent together.</summary>
-    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
-
-    /// <summary>The maximum number of members compared in order to send several changes separately. Above it, only the combined change is sent.</summary>
-    private const int MaxCompared = 100_000;
-
-    private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _told = [];
-    private readonly Dictionary<PeerSelector, Served> _served = [];
-    private readonly Dictionary<PeerSelector, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)>> _dirty = [];
-    private readonly AsyncSignal _wake = new();
-    private readonly AsyncSignal _wants = new();
-    private readonly AsyncSignal _changes = new();
-    private readonly ChangeSignal _steps = new();
-    private ImmutableSortedSet<PeerSelector> _own = [];
-    private ImmutableSortedSet<PeerSelector> _wanted = [];
-    private CancellationTokenSource? _question;
-    private bool _isTold;
-    private bool _wasTold;
-    private long? _aloneSince;
-    private double _timeout = 1 + jitter();
-
-    private sealed class Served
-    {
-        public int Readers { get; set; }
-
-        /// <summary>Null until the members are known.</summary>
-        public PeerSetHistory? Trail { get; set; }
-    }
 
     public Action<PeerSelector, string?>? Changed { get; set; }
 
@@ -68,109 +69,92 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     public Func<string, ImmutableSortedSet<PolicyPeer>?> Remembered { get; init; } = _ => null;
 
     /// <summary>Whether this agent watches all pods itself.</summary>
-    public bool IsWatching => watched.IsWatching;
+    public bool IsWatching => _watched.IsWatching;
 
     /// <inheritdoc cref="WatchedPeers.AreServicesForbidden"/>
-    public bool AreServicesForbidden => watched.AreServicesForbidden;
+    public bool AreServicesForbidden => _watched.AreServicesForbidden;
+
+    private TimeSpan AloneFor => _aloneSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
     public void Follow(ImmutableSortedSet<PeerSelector> selectors)
     {
+        var changed = _own.SymmetricExcept(selectors);
         _own = selectors;
-        Want();
+        Reconsider(changed);
     }
 
-    public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) => watched.IsWatching && watched.Members(selector) is { } all ? all
-        : _told.TryGetValue(selector, out var told) ? watched.Correct(selector, told)
-        : null;
+    public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
+        Watched(selector) ?? (_subscription.Members.GetValueOrDefault(selector) is { } received ? _watched.Correct(selector, received) : null);
 
     public void SetOwn(PodInfo pod)
     {
-        watched.SetOwn(pod);
+        _watched.SetOwn(pod);
         // Other agents may still attribute an address to its previous pod.
-        foreach (var (selector, told) in _told.ToArray())
+        foreach (var (selector, received) in _subscription.Members.ToArray())
         {
-            if (selector.Scope is not null && WatchedPeers.In(told, selector, pod).Any())
-                Heard(selector, $"Pod {pod.Namespace}/{pod.Name} changed");
+            if (selector.Scope is not null && WatchedPeers.In(received, selector, pod).Any())
+                Announce(selector, $"Pod {pod.Namespace}/{pod.Name} changed");
         }
     }
 
-    public void RemoveOwn(string ns, string name) => watched.RemoveOwn(ns, name);
+    public void RemoveOwn(string ns, string name) => _watched.RemoveOwn(ns, name);
 
-    public void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels) => watched.SetNamespace(name, labels);
+    public void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels) => _watched.SetNamespace(name, labels);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        watched.IsWatching = false;
-        watched.Changed = Heard;
-        await TaskGroup.RunAsync(term => [watched.RunAsync(term), ChooseAsync(term), AskAsync(term), StepAsync(term)], cancellationToken);
+        _watched.IsWatching = false;
+        _watched.Changed = Announce;
+        await TaskGroup.RunAsync(term => [_watched.RunAsync(term), ChooseAsync(term), _publisher.RunAsync(term), _subscription.RunAsync(term)], cancellationToken);
     }
 
-    /// <summary>Streams the members of the sets to another agent until cancelled. Call this on the event loop, where lines are also written.</summary>
+    /// <summary>Streams the members of the sets to another agent while this one can. Call this on the event loop, where lines are also written.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the client has; null: it has none.</param>
     /// <param name="isForAll">Whether only the leader may answer.</param>
     /// <returns>False immediately if this agent can't answer.</returns>
     public async Task<bool> TellAsync(
         ImmutableSortedDictionary<string, string?> sets, bool isForAll, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
-        // Two agents that relay each other's data would keep trusting it forever.
-        if (!isSingleton() && (isForAll || !_isTold))
+        if (!CanServe(isForAll))
             return false;
-        var readers = sets.Select(s => new Reader(PeerSelector.Parse(s.Key), s.Value)).ToArray();
-        foreach (var reader in readers)
-        {
-            if (!_served.TryGetValue(reader.Selector, out var served))
-                _served[reader.Selector] = served = new Served();
-            served.Readers++;
-            // This agent may already follow the set, in which case nothing else would start its history.
-            _dirty.TryAdd(reader.Selector, []);
-        }
-        _changes.Set();
-        Want();
+        using var stream = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _streams.Add(stream, isForAll);
         try
         {
-            // Signals that this agent has accepted the request.
-            await write([]);
-            while (true)
-            {
-                var seen = _steps.Count;
-                var lines = readers.SelectMany(r => r.Next(_served[r.Selector].Trail)).ToList();
-                if (lines.Count > 0)
-                    await write(lines);
-                else
-                    await _steps.WaitAsync(seen, cancellationToken);
-                if (!isSingleton() && (isForAll || !_isTold))
-                    return true;
-            }
+            await _publisher.ServeAsync(sets, write, stream.Token);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The subscriber turns to another agent.
         }
         finally
         {
-            foreach (var reader in readers)
-            {
-                if (--_served[reader.Selector].Readers == 0)
-                    _served.Remove(reader.Selector);
-            }
-            Want();
+            _streams.Remove(stream);
         }
+        return true;
     }
 
-    private void Want()
+    /// <summary>Members ask only the leader, and only members relay. Two agents that relayed each other's data would keep trusting it forever.</summary>
+    private bool CanServe(bool isForAll) => _isLeader() || !isForAll && _others is { IsMember: true } && (IsWatching || AloneFor < RelaysFor);
+
+    private ImmutableSortedSet<PolicyPeer>? Watched(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
+
+    /// <summary>Follows or drops sets whose use has changed.</summary>
+    private void Reconsider(IEnumerable<PeerSelector> selectors)
     {
-        var wanted = _own.Union(_served.Keys);
-        if (wanted.SetEquals(_wanted))
-            return;
-        _wanted = wanted;
-        watched.Follow(wanted);
-        foreach (var selector in _told.Keys.Where(s => !wanted.Contains(s)).ToList())
-            _told.Remove(selector);
-        foreach (var selector in wanted.Where(s => !_told.ContainsKey(s)))
+        var (added, removed) = (new List<PeerSelector>(), new List<PeerSelector>());
+        foreach (var selector in selectors)
         {
-            if (Remembered($"{selector}") is { } members)
-                _told[selector] = members;
+            var isWanted = _own.Contains(selector) || _publisher.Serves(selector);
+            if (isWanted ? _wanted.Add(selector) : _wanted.Remove(selector))
+                (isWanted ? added : removed).Add(selector);
         }
+        if (added.Count + removed.Count == 0)
+            return;
+        _watched.Follow(added, removed);
+        added.ForEach(selector => _subscription.Add(selector, Remembered(selector.ToString())));
+        removed.ForEach(selector => _subscription.Remove(selector));
         _wake.Set();
-        _wants.Set();
-        // Restart the request to include the new selectors.
-        _question?.Cancel();
     }
 
     /// <summary>Watches all pods if no other agent does so for this one.</summary>
@@ -178,163 +162,47 @@ internal sealed class SharedPeers(WatchedPeers watched, IPeerSource? others, Fun
     {
         while (true)
         {
-            if (_isTold || _wanted.IsEmpty)
-                _aloneSince = null;
-            else
-                _aloneSince ??= time.GetTimestamp();
-            var wasWatching = watched.IsWatching;
-            var isWatching = !_wanted.IsEmpty && (isSingleton() || others is null || (!_isTold && (wasWatching || IsAloneTooLong())));
-            watched.IsWatching = isWatching;
-            if (wasWatching && !isWatching)
+            var (isLeader, wasWatching) = (_isLeader(), IsWatching);
+            var isServed = _subscription.IsServed;
+            _subscription.IsPaused = isLeader;
+            _aloneSince = isServed || _wanted.Count == 0 ? null : _aloneSince ?? _time.GetTimestamp();
+            _watched.IsWatching = _wanted.Count > 0 && (isLeader || _others is null || Nodes() >= StandbyFromNodes && _others.IsSuccessor
+                || !isServed && (wasWatching || IsAloneTooLong()));
+            if (wasWatching && !IsWatching)
             {
-                foreach (var selector in _wanted)
-                    Heard(selector, null);
+                foreach (var selector in _wanted.ToArray())
+                    Announce(selector, null);
             }
-            if (isSingleton())
-                _question?.Cancel();
-            await _wake.WaitAsync(LookEvery, time, cancellationToken);
+            foreach (var (stream, _) in _streams.Where(s => !CanServe(isForAll: s.Value)).ToArray())
+                stream.Cancel();
+            await _wake.WaitAsync(LookEvery, _time, cancellationToken);
         }
     }
 
     private bool IsAloneTooLong()
     {
+        var turn = Shorter(Nodes() * GracePerNode, LongestGrace) + Nodes() * _turn * BetweenLists;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
-        var within = _wanted.All(s => _told.ContainsKey(s) || (s.IsOfServices && _wasTold)) ? HoldsFor * _timeout : FirstWithin;
-        if (others is { IsCutOff: true } && Nodes() * (_timeout - 1) * BetweenLists is var turn && turn < within)
-            within = turn;
-        if (_aloneSince is not { } since || time.GetElapsedTime(since) < within)
+        var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
+        var holds = HoldsFor * (1 + _turn);
+        if (AloneFor < Shorter(holds, _others!.IsCutOff ? turn : knowsAll ? holds : turn > FirstWithin ? turn : FirstWithin))
             return false;
-        _timeout = 1 + jitter();
+        _turn = _jitter();
         return true;
+
+        static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
     }
 
-    private async Task AskAsync(CancellationToken cancellationToken)
+    private void Received(PeerSelector selector, string? because)
     {
-        var backoff = new Backoff(TimeSpan.FromSeconds(10));
-        while (others is not null)
-        {
-            if (_wanted.IsEmpty || isSingleton())
-            {
-                await _wants.WaitAsync(LookEvery, time, cancellationToken);
-                continue;
-            }
-            using var question = _question = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var isAnswered = false;
-            try
-            {
-                await others.FollowAsync(Known(), () => isAnswered = _isTold = _wasTold = true, Told, question.Token);
-            }
-            catch (IOException)
-            {
-                // The last received members stay in effect. Unreachable agents are reported elsewhere.
-            }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-            {
-                // Different sets are needed now, or this agent has become the leader.
-            }
-            _question = null;
-            _isTold = false;
-            _steps.Raise();
-            _wake.Set();
-            await Task.Delay(question.IsCancellationRequested ? SettleFor : isAnswered ? backoff.Reset() : backoff.Next(), time, cancellationToken);
-        }
-        await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
+        if (Watched(selector) is null)
+            Announce(selector, because);
     }
 
-    /// <summary>The baseline for the response. Members from this agent's own watch are newer than received ones.</summary>
-    private ImmutableSortedDictionary<string, string?> Known()
-    {
-        foreach (var selector in _wanted)
-        {
-            if (watched.IsWatching && watched.Members(selector) is { } members)
-                _told[selector] = members;
-        }
-        return _wanted.ToImmutableSortedDictionary(s => s.ToString(), s => _told.TryGetValue(s, out var told) ? PeerSetHistory.DigestOf(told) : null,
-            StringComparer.Ordinal);
-    }
-
-    private void Told(PolicyPeersLine line)
-    {
-        var selector = PeerSelector.Parse(line.Set);
-        if (!_wanted.Contains(selector))
-            return;
-        var before = line.Whole ? [] : _told.GetValueOrDefault(selector, []);
-        _told[selector] = before.Except(line.Removed).Union(line.Added);
-        if (!watched.IsWatching || watched.Members(selector) is null)
-            Heard(selector, line.Because);
-    }
-
-    private void Heard(PeerSelector selector, string? because)
+    private void Announce(PeerSelector selector, string? because)
     {
         if (_own.Contains(selector))
             Changed?.Invoke(selector, because);
-        if (!_served.ContainsKey(selector))
-            return;
-        if (!_dirty.TryGetValue(selector, out var changes))
-            _dirty[selector] = changes = [];
-        changes.Add((Members(selector), because));
-        _changes.Set();
-    }
-
-    /// <summary>Computes the updates to send to other agents.</summary>
-    private async Task StepAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            await _changes.WaitAsync(cancellationToken);
-            await Task.Delay(SettleFor, time, cancellationToken);
-            foreach (var (selector, changes) in _dirty)
-            {
-                if (!_served.TryGetValue(selector, out var served) || Members(selector) is not { } members)
-                    continue;
-                if (served.Trail is null)
-                {
-                    served.Trail = new PeerSetHistory(members);
-                    continue;
-                }
-                if (changes.Count * members.Count <= MaxCompared)
-                {
-                    foreach (var (then, because) in changes.Where(c => c.Members is not null))
-                        served.Trail.Follow(then!, because);
-                }
-                served.Trail.Follow(members, Together(changes));
-            }
-            _dirty.Clear();
-            _steps.Raise();
-        }
-    }
-
-    private static string? Together(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes) =>
-        changes.Select(c => c.Because).OfType<string>().Distinct().ToArray() switch
-        {
-            [] => null,
-            [var only] => only,
-            [var first, .. var more] => $"{first}, and {more.Length} more change{(more.Length == 1 ? "" : "s")}",
-        };
-
-    /// <summary>Tracks the updates of one set that were sent to one agent.</summary>
-    private sealed class Reader(PeerSelector selector, string? digest)
-    {
-        private PeerSetHistory.Step? _step;
-
-        public PeerSelector Selector => selector;
-
-        public IEnumerable<PolicyPeersLine> Next(PeerSetHistory? trail)
-        {
-            if (trail is null)
-                yield break;
-            if (_step is null)
-            {
-                _step = trail.Last;
-                yield return digest == _step.Digest
-                    ? new PolicyPeersLine($"{selector}", false, [], [], null)
-                    : new PolicyPeersLine($"{selector}", true, [.. _step.Members], [], null);
-            }
-            while (_step.Next is { } next)
-            {
-                _step = next;
-                yield return new PolicyPeersLine($"{selector}", false, next.Added, next.Removed, next.Because);
-            }
-        }
+        _publisher.Changed(selector, because);
     }
 }

@@ -20,6 +20,7 @@ internal sealed partial class WatchedPeers(
 
     private readonly ChangeSignal _follows = new();
     private ImmutableSortedSet<PeerSelector> _followed = [];
+    private PodInfo? _last;
     private bool _knowsPods;
     private bool _knowsNodes;
 
@@ -38,13 +39,15 @@ internal sealed partial class WatchedPeers(
 
     public Action<PeerSelector, string?>? Changed { get; set; }
 
-    public void Follow(ImmutableSortedSet<PeerSelector> selectors)
+    public void Follow(ImmutableSortedSet<PeerSelector> selectors) => Follow(selectors.Except(_followed), _followed.Except(selectors));
+
+    public void Follow(IReadOnlyCollection<PeerSelector> added, IReadOnlyCollection<PeerSelector> removed)
     {
-        foreach (var selector in selectors.Except(_followed))
+        foreach (var selector in added)
             _index.Follow(selector);
-        foreach (var selector in _followed.Except(selectors))
+        foreach (var selector in removed)
             _index.Unfollow(selector);
-        _followed = selectors;
+        _followed = _followed.Except(removed).Union(added);
         _follows.Raise();
     }
 
@@ -175,12 +178,20 @@ internal sealed partial class WatchedPeers(
 
     private bool Take(PodObject pod)
     {
-        var seen = PodInfoReader.Read(pod);
+        var seen = _last = Shared(PodInfoReader.Read(pod), _last);
         _own.Remove((seen.Namespace, seen.Name));
         _index.SetPod(seen);
         Tell("Pod", seen.Namespace, seen.Name);
         return true;
     }
+
+    /// <summary>The replicas of a workload follow each other in a list, and their labels would take half of the index's memory.</summary>
+    private static PodInfo Shared(PodInfo pod, PodInfo? previous) => previous is null || previous.Namespace != pod.Namespace ? pod : pod with
+    {
+        Namespace = previous.Namespace,
+        Labels = pod.Labels.SequenceEqual(previous.Labels) ? previous.Labels : pod.Labels,
+        Ports = pod.Ports.SequenceEqual(previous.Ports) ? previous.Ports : pod.Ports,
+    };
 
     /// <summary>Adds a node to an index, with the addresses that rules match for it.</summary>
     public static void Put(PeerIndex index, NodeObject node) =>

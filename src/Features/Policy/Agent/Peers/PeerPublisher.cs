@@ -1,0 +1,164 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Streams the members of sets to other agents.</summary>
+/// <remarks>A change costs only the subscribers of its set, and a subscription only its own sets. Lives on the event loop.</remarks>
+/// <param name="membersOf">Null while a set's members are unknown.</param>
+/// <param name="needed">Receives the sets that got their first subscriber, and those that lost their last one.</param>
+internal sealed class PeerPublisher(
+    Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, Action<IEnumerable<PeerSelector>> needed, TimeProvider time)
+{
+    /// <summary>Changes within this interval are sent together.</summary>
+    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
+
+    /// <summary>The maximum number of members compared in order to send several changes separately. Above it, only the combined change is sent.</summary>
+    private const int MaxCompared = 100_000;
+
+    private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
+    private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)>> _changes = [];
+    private readonly AsyncSignal _changed = new();
+
+    public bool Serves(PeerSelector selector) => _sets.ContainsKey(selector.ToString());
+
+    /// <summary>Called when a set's members may have changed.</summary>
+    public void Changed(PeerSelector selector, string? because)
+    {
+        if (!_sets.TryGetValue(selector.ToString(), out var set))
+            return;
+        if (!_changes.TryGetValue(set, out var changes))
+            _changes[set] = changes = [];
+        changes.Add((membersOf(selector), because));
+        _changed.Set();
+    }
+
+    /// <summary>Streams the members of the sets until cancelled.</summary>
+    /// <param name="sets">Each set's name, and the digest of the members that the subscriber has; null: it has none.</param>
+    /// <exception cref="FormatException">A name is no selector.</exception>
+    public async Task ServeAsync(
+        ImmutableSortedDictionary<string, string?> sets, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
+    {
+        var subscriber = new Subscriber();
+        var selectors = sets.Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
+        var readers = selectors.Select(s => new Reader(SetOf(s.Selector), subscriber, s.Digest)).ToArray();
+        try
+        {
+            needed([.. readers.Where(r => r.Set.Readers.Add(r) && r.Set.Readers.Count == 1).Select(r => r.Set.Selector)]);
+            foreach (var reader in readers)
+                reader.Set.History ??= membersOf(reader.Set.Selector) is { } members ? new PeerSetHistory(members) : null;
+            subscriber.Due.UnionWith(readers);
+            // Signals that this agent has accepted the request.
+            await write([]);
+            while (true)
+            {
+                var lines = subscriber.Due.SelectMany(reader => reader.Next()).ToList();
+                subscriber.Due.Clear();
+                await (lines.Count > 0 ? write(lines) : subscriber.Wake.WaitAsync(cancellationToken));
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+        finally
+        {
+            Remove(readers);
+        }
+    }
+
+    /// <summary>Passes the changes on until cancelled.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await _changed.WaitAsync(cancellationToken);
+            await Task.Delay(SettleFor, time, cancellationToken);
+            foreach (var (set, changes) in _changes)
+                Publish(set, changes);
+            _changes.Clear();
+        }
+    }
+
+    private ServedSet SetOf(PeerSelector selector) =>
+        _sets.TryGetValue(selector.ToString(), out var set) ? set : _sets[selector.ToString()] = new ServedSet(selector);
+
+    private void Remove(Reader[] readers)
+    {
+        var unused = readers.Where(r => r.Set.Readers.Remove(r) && r.Set.Readers.Count == 0).Select(r => r.Set).ToArray();
+        foreach (var set in unused)
+        {
+            _sets.Remove(set.Selector.ToString());
+            _changes.Remove(set);
+        }
+        needed(unused.Select(set => set.Selector));
+    }
+
+    private void Publish(ServedSet set, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes)
+    {
+        if (membersOf(set.Selector) is not { } members)
+            return;
+        if (set.History is not null && changes.Count * members.Count <= MaxCompared)
+        {
+            foreach (var (then, because) in changes.Where(c => c.Members is not null))
+                set.History.Follow(then!, because);
+        }
+        (set.History ??= new PeerSetHistory(members)).Follow(members, Together(changes));
+        foreach (var reader in set.Readers)
+        {
+            reader.Subscriber.Due.Add(reader);
+            reader.Subscriber.Wake.Set();
+        }
+    }
+
+    private static string? Together(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes) =>
+        changes.Select(c => c.Because).OfType<string>().Distinct().ToArray() switch
+        {
+            [] => null,
+            [var only] => only,
+            [var first, .. var more] => $"{first}, and {more.Length} more change{(more.Length == 1 ? "" : "s")}",
+        };
+
+    private sealed class ServedSet(PeerSelector selector)
+    {
+        public PeerSelector Selector => selector;
+
+        public HashSet<Reader> Readers { get; } = [];
+
+        /// <summary>Null until the members are known.</summary>
+        public PeerSetHistory? History { get; set; }
+    }
+
+    private sealed class Subscriber
+    {
+        /// <summary>The readers that may have lines to send.</summary>
+        public HashSet<Reader> Due { get; } = [];
+
+        public AsyncSignal Wake { get; } = new();
+    }
+
+    /// <summary>Tracks the updates of one set that were sent to one agent.</summary>
+    private sealed class Reader(ServedSet set, Subscriber subscriber, string? digest)
+    {
+        private PeerSetHistory.Step? _step;
+
+        public ServedSet Set => set;
+
+        public Subscriber Subscriber => subscriber;
+
+        public IEnumerable<PolicyPeersLine> Next()
+        {
+            if (set.History is null)
+                yield break;
+            if (_step is null)
+            {
+                _step = set.History.Last;
+                yield return digest == _step.Digest
+                    ? new PolicyPeersLine(set.Selector.ToString(), false, [], [], null)
+                    : new PolicyPeersLine(set.Selector.ToString(), true, [.. _step.Members], [], null);
+            }
+            while (_step.Next is { } next)
+            {
+                _step = next;
+                yield return new PolicyPeersLine(set.Selector.ToString(), false, next.Added, next.Removed, next.Because);
+            }
+        }
+    }
+}

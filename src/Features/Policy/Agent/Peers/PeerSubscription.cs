@@ -1,0 +1,208 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Receives the members of sets from another agent.</summary>
+/// <remarks>
+/// A request's sets are fixed. A member needs thousands of sets for its clients, and another one every few seconds. So the newest sets have a small request of
+/// their own, which is merged into the main one when it has grown. Lives on the event loop.
+/// </remarks>
+/// <param name="source">Null if no other agent can be queried. The remembered members then stay.</param>
+/// <param name="known">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
+/// <param name="received">Called for each line about a wanted set, with its reason.</param>
+internal sealed class PeerSubscription(
+    IPeerSource? source, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> known, Action<PeerSelector, string?> received, TimeProvider time)
+{
+    /// <summary>Sets that become wanted within this interval are requested together.</summary>
+    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
+
+    /// <summary>The requests are merged when the additional or the unwanted sets exceed this share of the main request.</summary>
+    private const double MergeShare = 0.125;
+
+    private readonly HashSet<PeerSelector> _wanted = [];
+    private readonly Dictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> _members = [];
+    private readonly AsyncSignal _wake = new();
+    private Request? _main;
+    private Request? _additional;
+    private bool _isOutdated;
+
+    /// <summary>Whether another agent sends the changes at present.</summary>
+    public bool IsServed { get; private set; }
+
+    /// <summary>Whether another agent has ever accepted a request.</summary>
+    public bool WasServed { get; private set; }
+
+    /// <summary>Called when <see cref="IsServed"/> has changed.</summary>
+    public Action? ServedChanged { get; set; }
+
+    /// <summary>Whether to send no requests.</summary>
+    public bool IsPaused
+    {
+        get;
+        set
+        {
+            if (field != value)
+                _wake.Set();
+            field = value;
+        }
+    }
+
+    /// <summary>The last received members of each set.</summary>
+    public IReadOnlyDictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> Members => _members;
+
+    /// <param name="remembered">The members to assume until others are received.</param>
+    public void Add(PeerSelector selector, ImmutableSortedSet<PolicyPeer>? remembered)
+    {
+        _wanted.Add(selector);
+        if (remembered is not null)
+            _members.TryAdd(selector, remembered);
+        Outdate();
+    }
+
+    public void Remove(PeerSelector selector)
+    {
+        _wanted.Remove(selector);
+        if (!IsRequested(selector))
+            _members.Remove(selector);
+        Outdate();
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(2));
+        try
+        {
+            while (true)
+            {
+                var hasFailed = _main is { HasEnded: true } || _additional is { HasEnded: true };
+                if (hasFailed || IsPaused || source is null || _wanted.Count == 0)
+                {
+                    var wasAccepted = _main is { IsAccepted: true };
+                    await EndAsync(all: true);
+                    SetServed(false);
+                    await (hasFailed
+                        ? Task.Delay(wasAccepted ? backoff.Reset() : backoff.Next(), time, cancellationToken)
+                        : _wake.WaitAsync(cancellationToken));
+                }
+                // Replacing a request that is not yet accepted could postpone every answer for as long as sets keep coming.
+                else if (_main is null || _isOutdated && (_additional ?? _main).IsAccepted)
+                {
+                    await Task.Delay(SettleFor, time, cancellationToken);
+                    await UpdateAsync(cancellationToken);
+                }
+                else
+                    await _wake.WaitAsync(cancellationToken);
+            }
+        }
+        finally
+        {
+            await EndAsync(all: true);
+        }
+    }
+
+    private void Outdate()
+    {
+        _isOutdated = true;
+        _wake.Set();
+    }
+
+    private bool IsRequested(PeerSelector selector) => _main?.Has(selector) == true || _additional?.Has(selector) == true;
+
+    private async Task UpdateAsync(CancellationToken cancellationToken)
+    {
+        _isOutdated = false;
+        var kept = _main is null ? 0 : _wanted.Count(_main.Has);
+        var merges = _main is null || Math.Max(_wanted.Count - kept, _main.Sets.Count - kept) > _main.Sets.Count * MergeShare;
+        if (!merges && _wanted.All(IsRequested))
+            return;
+        await EndAsync(all: merges);
+        if (_wanted.Where(selector => !IsRequested(selector)).ToList() is not { Count: > 0 } missing)
+            return;
+        var request = new Request(missing, CancellationTokenSource.CreateLinkedTokenSource(cancellationToken));
+        (_main, _additional) = merges ? (request, null) : (_main, request);
+        request.Running = FollowAsync(request);
+    }
+
+    private async Task EndAsync(bool all)
+    {
+        Request[] ended = [.. new[] { all ? _main : null, _additional }.OfType<Request>()];
+        (_main, _additional) = (all ? null : _main, null);
+        foreach (var request in ended)
+            request.Stop.Cancel();
+        foreach (var selector in ended.SelectMany(request => request.Sets.Values).Where(selector => !_wanted.Contains(selector)))
+            _members.Remove(selector);
+        foreach (var request in ended)
+        {
+            await request.Running;
+            request.Stop.Dispose();
+        }
+    }
+
+    private async Task FollowAsync(Request request)
+    {
+        try
+        {
+            var digests = request.Sets.ToImmutableSortedDictionary(set => set.Key, set => DigestOf(set.Value), StringComparer.Ordinal);
+            await source!.FollowAsync(digests, Accepted, line => Take(request, line), request.Stop.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The last received members stay in effect. Unreachable agents are reported elsewhere.
+        }
+        finally
+        {
+            request.HasEnded = true;
+            _wake.Set();
+        }
+
+        void Accepted()
+        {
+            request.IsAccepted = WasServed = true;
+            SetServed(true);
+            _wake.Set();
+        }
+    }
+
+    /// <summary>The baseline for the response.</summary>
+    private string? DigestOf(PeerSelector selector)
+    {
+        if (known(selector) is { } newest)
+            _members[selector] = newest;
+        return _members.TryGetValue(selector, out var members) ? PeerSetHistory.DigestOf(members) : null;
+    }
+
+    private void Take(Request request, PolicyPeersLine line)
+    {
+        if (request != _main && request != _additional || !request.Sets.TryGetValue(line.Set, out var selector))
+            return;
+        var before = line.Whole ? [] : _members.GetValueOrDefault(selector, []);
+        _members[selector] = before.Except(line.Removed).Union(line.Added);
+        if (_wanted.Contains(selector))
+            received(selector, line.Because);
+    }
+
+    private void SetServed(bool isServed)
+    {
+        if (IsServed == isServed)
+            return;
+        IsServed = isServed;
+        ServedChanged?.Invoke();
+    }
+
+    private sealed class Request(IEnumerable<PeerSelector> selectors, CancellationTokenSource stop)
+    {
+        public Dictionary<string, PeerSelector> Sets { get; } = selectors.ToDictionary(selector => selector.ToString(), StringComparer.Ordinal);
+
+        public CancellationTokenSource Stop => stop;
+
+        public Task Running { get; set; } = Task.CompletedTask;
+
+        public bool IsAccepted { get; set; }
+
+        public bool HasEnded { get; set; }
+
+        public bool Has(PeerSelector selector) => Sets.ContainsKey(selector.ToString());
+    }
+}
