@@ -341,7 +341,4 @@ public abstract record DriverCall : IDriverCall
 
     /// <summary>As <see cref="Unplumb"/>, for a bridge that is not Fabric's.</summary>
     public sealed record LeaveBridge(AttachmentId Attachment, int Attempt) : DriverCall;
-
-    /// <summary>Resolve a VTEP's link address before the first packet needs it. No answer.</summary>
-    public sealed record WarmNeighbour(IpAddress Vtep) : DriverCall;
 }

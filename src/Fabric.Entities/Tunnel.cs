@@ -34,6 +34,9 @@ public sealed class Tunnel : IEntity<Tunnel.State>
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.TunnelState;
 
+    /// <summary>A node has thousands of tunnels, and each changes about once.</summary>
+    public bool StaysInMemory => false;
+
     public State Initial { get; } = new((TunnelEvent.TunnelOpened?)null);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
@@ -52,15 +55,9 @@ public sealed class Tunnel : IEntity<Tunnel.State>
         _ => throw new UnreachableException(e.ToString()),
     };
 
-    public IEnumerable<Effect> React(State state, IEvent e) => e switch
-    {
-        // Resolve the neighbours now: the first packet to an unknown neighbour would be lost.
-        TunnelEvent.TunnelOpened opened => opened.Vteps.Select(vtep => new Effect.Drive(new DriverCall.WarmNeighbour(vtep))),
-        _ => [],
-    };
+    public IEnumerable<Effect> React(State state, IEvent e) => [];
 
-    public IEnumerable<Effect> Resume(State state) =>
-        state.Open is { } open ? React(state, open) : [];
+    public IEnumerable<Effect> Resume(State state) => [];
 
     /// <summary>Compares by value. The records themselves compare their arrays by reference.</summary>
     public static bool Same(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>

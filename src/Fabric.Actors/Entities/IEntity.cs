@@ -30,6 +30,9 @@ public interface IEntity<TState>
 
     TState Initial { get; }
 
+    /// <summary>Whether the actor waits a while for further commands. Otherwise it is passivated as soon as it has none.</summary>
+    bool StaysInMemory => true;
+
     /// <summary>Judges a command. A repeated command yields no events and the earlier answer.</summary>
     /// <param name="at">The wall clock when the command arrived.</param>
     Decision Decide(TState state, ICommand command, DateTimeOffset at);

@@ -107,6 +107,8 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
             Sender.Tell(new AskResult.Replied(null));
             return;
         }
+        if (!entity.StaysInMemory && slot.MailboxDepth == 0)
+            Self.Tell(Passivate.Instance);
         _underWay = new Envelope(request, Sender);
         switch (entity.Decide(_state, command, _host.Time.GetUtcNow()))
         {

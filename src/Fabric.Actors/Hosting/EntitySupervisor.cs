@@ -44,6 +44,8 @@ internal sealed class EntitySupervisor : UntypedActor, IWithTimers
 
     private void Start(EntitySlot slot)
     {
+        // The timer would start this slot's actor again after the host has replaced the slot.
+        Timers.Cancel(slot.Id);
         var actor = Context.ActorOf(Props.CreateBy(new Producer(slot)), slot.ActorName);
         Context.Watch(actor);
         _children[actor] = slot;

@@ -32,7 +32,8 @@ public sealed class AsyncSignal
     /// <summary>As the other overload, but returns after <paramref name="atMost"/> at the latest.</summary>
     public async Task WaitAsync(TimeSpan atMost, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var timer = new CancellationTokenSource(atMost, time);
+        // A caller that was preempted may have computed a time that is over.
+        using var timer = new CancellationTokenSource(atMost > TimeSpan.Zero ? atMost : TimeSpan.Zero, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
         try
         {

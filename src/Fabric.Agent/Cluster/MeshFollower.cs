@@ -14,10 +14,18 @@ namespace Fabric.Agent.Cluster;
 public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, AgentLog log, FollowedNetwork? joined = null)
     : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni))
 {
+    /// <summary>How many tunnels change at a time. Their actors leave memory before the next ones start.</summary>
+    private const int BatchSize = 256;
+
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromSeconds(2);
 
-    // The last command sent to each peer's tunnel; null means close. The fold sees the result some events later.
-    private readonly Dictionary<NodeName, MeshEvent.VtepJoined?> _told = [];
+    /// <summary>Each change of the tunnels makes several reconcilers pass over all peers. So the larger the mesh, the longer changes are collected.</summary>
+    private static readonly TimeSpan PausePerPeer = TimeSpan.FromMilliseconds(0.1);
+
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly AsyncSignal _wake = new();
+    private (object? Mesh, object? Tunnels) _inStep;
 
     /// <summary>The virtual network; null for the default one.</summary>
     public FollowedNetwork? Joined => joined;
@@ -31,32 +39,57 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
     /// tunnels some events after the mesh was read.
     /// </summary>
-    public bool IsCarriedOut => State is { } state && IsDone(state);
+    public bool IsCarriedOut => State is { } state && !Changes(state).Any();
 
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [base.RunAsync(context, term), LookAgainAsync(context.Time, term)], cancellationToken);
+        TaskGroup.RunAsync(term => [base.RunAsync(context, term), KeepTunnelsAsync(context.Time, term)], cancellationToken);
 
-    /// <summary>
-    /// Repeats tunnel commands that had no effect. Commands are sent without waiting for a reply: the journal may have refused the event, or the fold may not
-    /// yet have seen a tunnel that had to be closed. The next mesh event may not come for a long time.
-    /// </summary>
-    private async Task LookAgainAsync(TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>It also looks now and then: the journal may have refused an event, and the next mesh event may not come for a long time.</summary>
+    private async Task KeepTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)
         {
-            await Task.Delay(LookAgainAfter, time, cancellationToken);
-            var open = Open();
-            foreach (var closed in _told.Where(t => t.Value is null && !open.ContainsKey(t.Key)).Select(t => t.Key).ToList())
-                _told.Remove(closed);
-            if (State is { } state && !IsDone(state))
-                Tell(state, isRepeat: true);
+            await _wake.WaitAsync(LookAgainAfter, time, cancellationToken);
+            object tunnels = joined is null ? fold.State.Tunnels : fold.State.NetworkTunnels;
+            if (State is not { } state || ReferenceEquals(_inStep.Mesh, state) && ReferenceEquals(_inStep.Tunnels, tunnels))
+                continue;
+            var changes = Changes(state).ToList();
+            _inStep = changes.Count == 0 ? (state, tunnels) : default;
+            if (changes.Count == 0)
+                continue;
+            await ChangeAsync(changes, cancellationToken);
+            await Task.Delay(PausePerPeer * state.Joined.Count, time, cancellationToken);
         }
     }
 
-    private bool IsDone(VtepMesh.State state)
+    private async Task ChangeAsync(List<Change> changes, CancellationToken cancellationToken)
+    {
+        // Thousands of tunnels then cost one bundle and one nft transaction.
+        using var together = changes.Count > BatchSize ? fold.DeferChanged() : null;
+        foreach (var batch in changes.Chunk(BatchSize))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var answers = batch.Select(change =>
+                host.AskAsync(Tunnel.Id(change.Peer, joined?.Network), change.Command, new AskContext(CorrelationId.None, AskTimeout, change.Cause))).ToList();
+            foreach (var answer in answers)
+                await answer;
+        }
+        await fold.WhenFoldedAsync(fold.Journal.LastOrdering, cancellationToken);
+    }
+
+    /// <summary>The commands that bring the tunnels in line with the mesh.</summary>
+    private IEnumerable<Change> Changes(VtepMesh.State state)
     {
         var open = Open();
-        return open.Keys.All(state.Joined.ContainsKey) && Peers(state).All(v => IsOpen(open, v));
+        // Close tunnels first: another peer may have the addresses of one that has left.
+        foreach (var gone in open.Keys.Where(peer => !state.Joined.ContainsKey(peer)))
+            yield return new Change(gone, new Tunnel.Command.Close(gone, "it is no longer in the mesh", joined?.Network), CauseOf(gone.Value));
+        foreach (var peer in Peers(state).Where(peer => !IsOpen(open, peer)))
+        {
+            var opened = new TunnelEvent.TunnelOpened(
+                peer.Node, peer.NodeUid, peer.Vteps, peer.PodCidrs, joined?.Network, RoutedVni: RoutedVni, Addresses: peer.Addresses);
+            yield return new Change(peer.Node, new Tunnel.Command.Open(opened), CauseOf(peer.Node.Value));
+        }
     }
 
     private bool IsOpen(IReadOnlyDictionary<NodeName, TunnelEvent.TunnelOpened> open, MeshEvent.VtepJoined peer) =>
@@ -76,43 +109,9 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     protected override Task ActAsync(VtepMesh.State state)
     {
         Compare(state.Opened);
-        Tell(state, isRepeat: false);
+        _wake.Set();
         return Task.CompletedTask;
     }
-
-    /// <summary>
-    /// Sends commands to the tunnels that have changed since their last command. The first call covers all tunnels, because an activated tunnel resolves its
-    /// neighbours, which are unknown after a reboot.
-    /// </summary>
-    /// <param name="isRepeat">Whether to resend commands that have not taken effect.</param>
-    private void Tell(VtepMesh.State state, bool isRepeat)
-    {
-        var open = Open();
-        // Close tunnels first: another peer may have the addresses of one that has left.
-        foreach (var gone in open.Keys.Union(_told.Keys).Where(peer => !state.Joined.ContainsKey(peer)).ToList())
-        {
-            if (_told.TryGetValue(gone, out var last) && last is null && !(isRepeat && open.ContainsKey(gone)))
-                continue;
-            _told[gone] = null;
-            host.Tell(Tunnel.Id(gone, joined?.Network),
-                new Tunnel.Command.Close(gone, "it is no longer in the mesh", joined?.Network), CorrelationId.None, CauseOf(gone.Value));
-        }
-        foreach (var peer in Peers(state))
-        {
-            if (_told.GetValueOrDefault(peer.Node) is { } last && IsSame(last, peer) && !(isRepeat && !IsOpen(open, peer)))
-                continue;
-            _told[peer.Node] = peer;
-            host.Tell(Tunnel.Id(peer.Node, joined?.Network), new Tunnel.Command.Open(
-                new TunnelEvent.TunnelOpened(peer.Node, peer.NodeUid, peer.Vteps, peer.PodCidrs, joined?.Network, RoutedVni: RoutedVni,
-                    Addresses: peer.Addresses)),
-                CorrelationId.None, CauseOf(peer.Node.Value));
-        }
-    }
-
-    // Records compare immutable arrays by reference, and a snapshot brings new ones.
-    private static bool IsSame(MeshEvent.VtepJoined a, MeshEvent.VtepJoined b) =>
-        ReferenceEquals(a, b) || a.NodeUid == b.NodeUid && a.Vteps.SequenceEqual(b.Vteps) && a.PodCidrs.SequenceEqual(b.PodCidrs)
-        && (a.Addresses ?? []).SequenceEqual(b.Addresses ?? []);
 
     private IReadOnlyDictionary<NodeName, TunnelEvent.TunnelOpened> Open() => joined is null
         ? OfMembers(fold.State.Tunnels)
@@ -140,6 +139,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
             log.Error(mismatch, null);
         Mismatch = mismatch;
     }
+
+    private sealed record Change(NodeName Peer, Tunnel.Command Command, Causation? Cause);
 }
 
 /// <summary>A virtual network whose mesh a node follows.</summary>

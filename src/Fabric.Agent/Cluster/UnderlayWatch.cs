@@ -20,6 +20,9 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     /// <summary>The kernel does not report a new peer, and the path to it may have a smaller MTU.</summary>
     private static readonly TimeSpan AtLeastEvery = TimeSpan.FromSeconds(10);
 
+    /// <summary>A check looks up the route to each peer, so the interval grows with their number.</summary>
+    private const int PeersPerInterval = 500;
+
     private readonly AsyncSignal _woken = new();
 
     /// <summary>Why other nodes can't reach this one, or only with small packets, if a restart would not help; otherwise null.</summary>
@@ -56,7 +59,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
                 Change = change;
                 return;
             }
-            await _woken.WaitAsync(AtLeastEvery, time, cancellationToken);
+            await _woken.WaitAsync(AtLeastEvery * Math.Max(1, known.Length / PeersPerInterval), time, cancellationToken);
             await Task.Delay(Settle, time, cancellationToken);
         }
     }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Fabric.Entities;
 using Fabric.Linux.Conntrack;
 using Fabric.Linux.Netlink;
@@ -13,8 +14,8 @@ namespace Fabric.Datapath.Drivers;
 /// </remarks>
 internal sealed class ConnectionReaper : IDisposable
 {
-    // For each address the kernel goes through its whole table twice, which takes 8 ms. Without the pause that would delay the very DEL that asks for
-    // it.
+    // The kernel goes through its whole table, which takes milliseconds. With the pause that does not delay the DEL that asks for it, and many pods
+    // share a pass.
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
     private readonly HostConnections _connections;
@@ -38,25 +39,24 @@ internal sealed class ConnectionReaper : IDisposable
 
     private void Reap()
     {
+        var addresses = new List<(ushort Zone, IPAddress Address)>();
         while (_gone.TryDequeue(out var address))
+            addresses.Add((0, address.ToNet()));
+        try
         {
-            try
-            {
-                _connections.Forget(address.ToNet());
-                _hasFailed = false;
-            }
-            catch (NetlinkException e)
-            {
-                // Report a kernel that can't do this once, not for each pod.
-                if (!_hasFailed)
-                    _failed(e.Message);
-                _hasFailed = true;
-            }
-            catch (ObjectDisposedException)
-            {
-                // The agent has stopped; what is left runs out by itself.
-                return;
-            }
+            _connections.ForgetInZones(addresses);
+            _hasFailed = false;
+        }
+        catch (NetlinkException e)
+        {
+            // Report a kernel that can't do this once, not for each pod.
+            if (!_hasFailed)
+                _failed(e.Message);
+            _hasFailed = true;
+        }
+        catch (ObjectDisposedException)
+        {
+            // The agent has stopped; what is left runs out by itself.
         }
     }
 }

@@ -82,8 +82,9 @@ public interface IKernel
     /// <summary>Sets gateway device, routes, kernel settings and nft rules as requested. Whatever of it others have already stays theirs.</summary>
     Task<GatewayMade> ConfigureGatewayAsync(GatewayRequest request, CancellationToken cancellationToken);
 
-    /// <summary>Resolves a VTEP's link address before the first packet needs it.</summary>
-    Task WarmNeighbourAsync(IpAddress vtep, CancellationToken cancellationToken);
+    /// <summary>Makes the kernel ask for the MACs of these addresses, also of those that it knows.</summary>
+    /// <returns>Why it could not, for each address that failed.</returns>
+    Task<ImmutableArray<string>> SolicitNeighborsAsync(ImmutableArray<IpAddress> addresses, CancellationToken cancellationToken);
 }
 
 /// <summary>What a pod's veth pair is to look like.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Fabric.Entities;
 using Fabric.Linux;
@@ -21,11 +20,6 @@ public sealed class LinuxKernel : IKernel, IDisposable
 {
     /// <summary>The group of host ends in use. It identifies a link that a crash left without an alias.</summary>
     public const uint HostGroup = 0xFAB1;
-
-    /// <summary>The discard port (RFC 863). The datagram only makes the kernel resolve the neighbour.</summary>
-    private const int DiscardPort = 9;
-
-    private const NeighbourStates SetByHand = NeighbourStates.Permanent | NeighbourStates.NoArp;
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
     private readonly PodLink _links;
@@ -227,29 +221,8 @@ public sealed class LinuxKernel : IKernel, IDisposable
     public Task<GatewayMade> ConfigureGatewayAsync(GatewayRequest request, CancellationToken cancellationToken) =>
         RunAsync("configure the gateway", () => _gateway.Configure(request), cancellationToken);
 
-    public Task WarmNeighbourAsync(IpAddress vtep, CancellationToken cancellationToken) =>
-        RunAsync($"ask for the MAC of {vtep}", () =>
-        {
-            // The userspace datapath learns neighbours from the replies that pass through it. The kernel does not ask again for a neighbour that it
-            // knows, so make it ask. Leave entries that an operator has set by hand.
-            var known = _host.ListNeighbours(vtep.NetFamily)
-                .Where(n => n.Address.Equals(vtep.ToNet()) && n.Mac is not null && (n.State & SetByHand) == 0)
-                .ToArray();
-            foreach (var neighbour in known)
-            {
-                // A probe is unicast, and Linux leaves the link-layer address out of its answer to one (RFC 4861, 4.4), which makes the answer
-                // useless to Open vSwitch. So delete the entry: an unknown neighbour is asked for by multicast.
-                if (vtep.IsV6)
-                    _host.DeleteNeighbour(neighbour.LinkIndex, neighbour.Address);
-                else
-                    _host.ReplaceNeighbour(neighbour with { State = NeighbourStates.Probe });
-            }
-            if (known.Length > 0 && !vtep.IsV6)
-                return true;
-            using var socket = new Socket(vtep.NetFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.SendTo([], new IPEndPoint(vtep.ToNet(), DiscardPort));
-            return true;
-        }, cancellationToken);
+    public Task<ImmutableArray<string>> SolicitNeighborsAsync(ImmutableArray<IpAddress> addresses, CancellationToken cancellationToken) =>
+        RunAsync("resolve the peers' MACs", () => NeighborSolicitation.Send(addresses), cancellationToken);
 
     public void Dispose()
     {

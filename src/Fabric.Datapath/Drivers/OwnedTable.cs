@@ -51,9 +51,9 @@ public sealed partial class OwnedTable(string name) : IDisposable
     }
 
     /// <summary>The table without the set elements and counts that packets add.</summary>
-    private string Listing() => Added().Replace(Read(), "");
+    private string Listing() => Added().Replace(Read(), "${set}");
 
-    [GeneratedRegex(@"(?<=flags dynamic[^{}]*)\s+elements = \{[^}]*\}|packets \d+ bytes \d+")]
+    [GeneratedRegex(@"(?<set>flags dynamic[^{}]*?)\s+elements = \{[^}]*\}|packets \d+ bytes \d+")]
     private static partial Regex Added();
 
     public void Dispose() => _nftables.Dispose();

@@ -14,6 +14,7 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
     private readonly SortedDictionary<long, List<TaskCompletionSource>> _waiting = [];
     private long _snapshotOrdering;
     private long _triedAt;
+    private int _deferrals;
 
     public NodeState State { get; private set; } = NodeState.Initial;
 
@@ -93,6 +94,13 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
         }
     }
 
+    /// <summary>Holds <see cref="Changed"/> back until the result is disposed, while many events belong together. <see cref="State"/> goes on.</summary>
+    public IDisposable DeferChanged()
+    {
+        _deferrals++;
+        return new Deferral(this);
+    }
+
     /// <summary>Puts a slice into the state that does not follow from this journal.</summary>
     public void Set(IStateSlice slice)
     {
@@ -100,7 +108,7 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
         if (ReferenceEquals(state, State))
             return;
         State = state;
-        Changed?.Invoke();
+        RaiseChanged();
     }
 
     /// <summary>Completes, on the loop, once the state includes the event at <paramref name="ordering"/>.</summary>
@@ -157,6 +165,21 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
             _waiting.Remove(ordering);
             waiters.ForEach(w => w.TrySetResult());
         }
-        Changed?.Invoke();
+        RaiseChanged();
+    }
+
+    private void RaiseChanged()
+    {
+        if (_deferrals == 0)
+            Changed?.Invoke();
+    }
+
+    private sealed class Deferral(NodeFold fold) : IDisposable
+    {
+        public void Dispose()
+        {
+            fold._deferrals--;
+            fold.RaiseChanged();
+        }
     }
 }

@@ -124,6 +124,4 @@ public interface IPlumberObserver
 {
     /// <summary>A failure that nobody foresaw: a bug.</summary>
     void PlumbingBroke(AttachmentId attachment, Exception failure);
-
-    void NeighbourCold(IpAddress vtep, string reason);
 }

@@ -12,13 +12,12 @@ public sealed class PortPlumber(
 {
     private readonly MacFollower _macs = new(kernel, host, time, observer);
 
-    public bool Serves(IDriverCall call) => call is DriverCall.Plumb or DriverCall.Unplumb or DriverCall.WarmNeighbour;
+    public bool Serves(IDriverCall call) => call is DriverCall.Plumb or DriverCall.Unplumb;
 
     public void Start(DriverRequest request) => _ = request.Call switch
     {
         DriverCall.Plumb call => PlumbAsync(request, call),
         DriverCall.Unplumb call => UnplumbAsync(request, call),
-        DriverCall.WarmNeighbour call => WarmAsync(call),
         _ => throw new InvariantBrokenException($"no driver for {request.Call}"),
     };
 
@@ -101,20 +100,6 @@ public sealed class PortPlumber(
         catch (KernelException)
         {
             // The keeper has logged it, and tries again.
-        }
-    }
-
-    private async Task WarmAsync(DriverCall.WarmNeighbour call)
-    {
-        try
-        {
-            using var deadline = new CancellationTokenSource(Plumbing.Within, time);
-            await kernel.WarmNeighbourAsync(call.Vtep, deadline.Token);
-        }
-        catch (Exception e) when (e is KernelException or OperationCanceledException)
-        {
-            // Only the first packet's delay depends on it.
-            observer.NeighbourCold(call.Vtep, e.Message);
         }
     }
 }

@@ -134,9 +134,6 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
 
     public void PlumbingBroke(AttachmentId attachment, Exception failure) => log.Error($"plumbing {attachment} failed unexpectedly", failure);
 
-    public void NeighbourCold(IpAddress vtep, string reason) =>
-        log.Warn($"the MAC address of {vtep} could not be resolved, its first packet may be late: {reason}");
-
     public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed)
     {
         metrics?.CniAnswered(command, code, elapsed);

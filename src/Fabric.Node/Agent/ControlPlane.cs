@@ -69,7 +69,12 @@ internal static class ControlPlane
         })
         .AddSingleton<NodeView>()
         // Values that change while the agent runs.
-        .AddSingleton<Func<NodeState>>(s => () => s.GetRequiredService<NodeFold>().State)
+        .AddSingleton<Func<NodeState>>(s =>
+        {
+            // Work that is still queued when the agent stops may call it after the services are disposed.
+            var fold = s.GetRequiredService<NodeFold>();
+            return () => fold.State;
+        })
         .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<AgentReadiness>().Now)
         .AddSingleton<BasicReadiness>(s => s.GetRequiredService<AgentReadiness>().Basic);
 
@@ -128,7 +133,8 @@ internal static class ControlPlane
                 s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
         })
         .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
-        .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>().AddSingleton<NodeReconcilers>()
+        .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>()
+        .AddSingleton<SolicitNeighbors>(s => s.GetRequiredService<IKernel>().SolicitNeighborsAsync).AddSingleton<NeighborWarmer>().AddSingleton<NodeReconcilers>()
         .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 

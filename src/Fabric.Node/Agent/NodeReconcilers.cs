@@ -3,8 +3,6 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.CniServer;
 using Fabric.Datapath.Reconcile;
-using Fabric.Entities;
-using Fabric.Messages;
 
 namespace Fabric.Node.Agent;
 
@@ -12,26 +10,23 @@ namespace Fabric.Node.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class NodeReconcilers : IDriver
 {
-    private static readonly TimeSpan WarmInterval = TimeSpan.FromMinutes(4);
-
-    private readonly NodeFold _fold;
     private readonly IEnumerable<IPortDriver> _drivers;
-    private readonly TimeProvider _time;
     private readonly Func<CancellationToken, Task>[] _loops;
 
     public NodeReconcilers(NodeFold fold, EntityHost host, IEnumerable<IPortDriver> drivers, Reconciler reconciler, GatewayReconciler gateway,
-        LinkReconciler links, HostNetworkWatch hostNetwork, NetworkReconciler networks, DetachWithoutJournal withoutJournal, TimeProvider time)
+        LinkReconciler links, HostNetworkWatch hostNetwork, NetworkReconciler networks, DetachWithoutJournal withoutJournal, NeighborWarmer neighbors)
     {
-        (_fold, _drivers, _time) = (fold, drivers, time);
-        _loops = [reconciler.RunAsync, gateway.RunAsync, links.RunAsync, hostNetwork.RunAsync, networks.RunAsync, withoutJournal.RunAsync, KeepWarmAsync];
+        _drivers = drivers;
+        _loops = [reconciler.RunAsync, gateway.RunAsync, links.RunAsync, hostNetwork.RunAsync, networks.RunAsync, withoutJournal.RunAsync, neighbors.RunAsync];
         host.Driver = this;
         fold.Changed += reconciler.Wake;
         fold.Changed += gateway.Wake;
+        fold.Changed += neighbors.Wake;
         hostNetwork.Changed += links.Wake;
         hostNetwork.Changed += gateway.Repeat;
         // The gateway device is a port of Open vSwitch, which may have recreated it.
         reconciler.Resynchronised += gateway.Repeat;
-        reconciler.Resynchronised += WarmNeighbours;
+        reconciler.Resynchronised += neighbors.Repeat;
     }
 
     /// <summary>Starts the loops, which run until cancelled.</summary>
@@ -39,23 +34,4 @@ internal sealed class NodeReconcilers : IDriver
 
     public void Start(DriverRequest request) =>
         (_drivers.FirstOrDefault(driver => driver.Serves(request.Call)) ?? throw new InvariantBrokenException($"no driver for {request.Call}")).Start(request);
-
-    private async Task KeepWarmAsync(CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            await Task.Delay(WarmInterval, _time, cancellationToken);
-            WarmNeighbours();
-        }
-    }
-
-    // Open vSwitch and the kernel forget neighbours that are not used; the next packet to them would be late or lost.
-    private void WarmNeighbours()
-    {
-        foreach (var (peer, tunnel) in _fold.State.Tunnels)
-        {
-            foreach (var vtep in tunnel.Vteps)
-                Start(new DriverRequest(Tunnel.Id(peer), new DriverCall.WarmNeighbour(vtep), CorrelationId.None, null, 0));
-        }
-    }
 }

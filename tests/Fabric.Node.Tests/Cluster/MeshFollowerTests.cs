@@ -33,8 +33,8 @@ public sealed class MeshFollowerTests
         await SyncAsync(mesh, Enumerable.Range(3, Peers + 3));
         await Until(() => host.Open.Count == Peers + 3, time);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
-        Assert.Equal(["tunnel/node-51", "tunnel/node-52", "tunnel/node-53", "tunnel/node-54", "tunnel/node-55", "tunnel/node-1", "tunnel/node-2"],
-            host.Told.Select(id => id.ToString()));
+        Assert.Equal(["tunnel/node-1", "tunnel/node-2", "tunnel/node-51", "tunnel/node-52", "tunnel/node-53", "tunnel/node-54", "tunnel/node-55"],
+            host.Told.Select(id => id.ToString()).Order(StringComparer.Ordinal));
     });
 
     [Fact]
@@ -50,11 +50,24 @@ public sealed class MeshFollowerTests
         await Until(() => host.Open.Count == Peers, time);
     });
 
+    [Fact]
+    public void A_new_node_gives_its_reconcilers_all_tunnels_at_once() => Run(async (host, _, time) =>
+    {
+        await Until(() => host.Open.Count == 600, time);
+        await Task.Delay(TimeSpan.FromMinutes(1), time);
+
+        Assert.Equal((600, 1), (host.Told.Count, host.Changes));
+    }, existingPeers: 600);
+
     private static async Task SyncAsync(ClusterEntity mesh, IEnumerable<int> nodes)
     {
         var members = nodes.Select(i => new MeshMember(new NodeName($"node-{i}"), $"uid-{i}", MemberState.Up, "",
             [IpAddress.V4(0x0a5a0000u + (uint)i)], [new Cidr(IpAddress.V4(0x0af40000u + ((uint)i << 8)), 24)]));
-        Assert.IsType<AskResult.Replied>(await mesh.AskAsync(new VtepMesh.Command.Sync([.. members], 0), default));
+        for (var isComplete = false; !isComplete;)
+        {
+            var answer = Assert.IsType<AskResult.Replied>(await mesh.AskAsync(new VtepMesh.Command.Sync([.. members], 0), default));
+            isComplete = Assert.IsType<VtepMesh.Reply.Synced>(answer.Reply).Complete;
+        }
     }
 
     private static async Task Until(Func<bool> isTrue, TimeProvider time)
@@ -63,15 +76,17 @@ public sealed class MeshFollowerTests
             await Task.Delay(TimeSpan.FromMilliseconds(100), time);
     }
 
-    private static void Run(Func<Tunnels, ClusterEntity, SimulatedTime, Task> act) => SimulatedLoop.Run(async time =>
+    private static void Run(Func<Tunnels, ClusterEntity, SimulatedTime, Task> act, int existingPeers = 0) => SimulatedLoop.Run(async time =>
     {
         var (store, journal) = (new MemoryClusterStore(), new MemoryJournal());
         var node = SampleOptions.Parameters("node-0");
         var log = new AgentLog(NullLogger<AgentLog>.Instance);
         var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default));
         var host = new Tunnels(journal, fold, time);
+        fold.Changed += host.Published;
         var mesh = ClusterActors.Start(store, time, "node-1").Mesh(s_mesh);
         await mesh.AskAsync(new VtepMesh.Command.Open(VtepMesh.DefaultNetwork, new Vni(1), OverlayKind.Vxlan, 4789), default);
+        await SyncAsync(mesh, Enumerable.Range(1, existingPeers));
         var follower = new MeshFollower(node, host, fold, log);
         var context = new FollowContext(store, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log);
         using var ending = new CancellationTokenSource();
@@ -85,6 +100,7 @@ public sealed class MeshFollowerTests
     private sealed class Tunnels(MemoryJournal journal, NodeFold fold, TimeProvider time) : IEntityHost
     {
         private readonly Dictionary<PersistenceId, long> _heads = [];
+        private readonly HashSet<object> _published = [];
 
         public List<PersistenceId> Told { get; } = [];
 
@@ -93,8 +109,27 @@ public sealed class MeshFollowerTests
         /// <summary>A tunnel whose commands are lost.</summary>
         public PersistenceId? Deaf { get; set; }
 
-        public Task<AskResult> AskAsync(PersistenceId to, ICommand command, AskContext context) =>
-            Task.FromResult<AskResult>(new AskResult.Replied(null));
+        /// <summary>How often the reconcilers were woken with other tunnels.</summary>
+        public int Changes => _published.Count;
+
+        public Task<AskResult> AskAsync(PersistenceId to, ICommand command, AskContext context)
+        {
+            if (command is Tunnel.Command)
+                Tell(to, command, context.Correlation);
+            return AnswerAsync();
+
+            async Task<AskResult> AnswerAsync()
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(1), time);
+                return new AskResult.Replied(null);
+            }
+        }
+
+        public void Published()
+        {
+            if (!Open.IsEmpty)
+                _published.Add(Open);
+        }
 
         public void Tell(PersistenceId to, ICommand command, CorrelationId correlation, Causation? causation = null)
         {

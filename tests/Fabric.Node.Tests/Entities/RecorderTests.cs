@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -16,7 +15,7 @@ public sealed class RecorderTests
     {
         var tunnel = new EntitySpec<Tunnel.State>(new Tunnel());
         Assert.Single(tunnel.Events(new Tunnel.Command.Open(Opened("192.0.2.20"))));
-        Assert.Equal([new Effect.Drive(new DriverCall.WarmNeighbour(IpAddress.Parse("192.0.2.20")))], tunnel.Effects);
+        Assert.Empty(tunnel.Effects);
         Assert.Equal(tunnel.Effects, tunnel.Resumed());
         // Equal in content, not the same array.
         Assert.Empty(tunnel.Events(new Tunnel.Command.Open(Opened("192.0.2.20"))));

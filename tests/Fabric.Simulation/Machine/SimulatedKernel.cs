@@ -167,8 +167,11 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         return new GatewayMade([], []);
     }
 
-    public async Task WarmNeighbourAsync(IpAddress vtep, CancellationToken cancellationToken) =>
+    public async Task<ImmutableArray<string>> SolicitNeighborsAsync(ImmutableArray<IpAddress> addresses, CancellationToken cancellationToken)
+    {
         await StepAsync("warm", machine.Faults.KernelFails);
+        return [];
+    }
 
     private KernelState.Veth? TakeOver(PodLinkRequest request, KernelState.PodNamespace pod, string podName)
     {

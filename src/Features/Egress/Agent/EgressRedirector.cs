@@ -19,8 +19,8 @@ internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, Clu
         {
             var seen = cluster.Changes.Count;
             var held = (cluster.Read()?.All ?? []).SelectMany(o => o.Way.Exits.Where(e => e.Node == self).Select(e => (o.Way.Number, e.Address.IsV6))).ToList();
-            var absent = link.AbsentMembers.ToList();
-            if (held.Count == 0 || absent.Count == 0)
+            var absent = held.Count == 0 ? [] : link.AbsentMembers.ToList();
+            if (absent.Count == 0)
             {
                 await cluster.Changes.WaitAsync(seen, cancellationToken);
                 continue;

@@ -57,10 +57,10 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     /// <summary>Tracks the cluster's members and repairs external changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var members = ImmutableArray<IpAddress>.Empty;
+        var tunnels = fold.State.Tunnels;
         void Look()
         {
-            if (!Members().SequenceEqual(members))
+            if (!ReferenceEquals(tunnels, fold.State.Tunnels))
                 _wake.Set();
         }
         fold.Changed += Look;
@@ -69,11 +69,11 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
             string? told = null;
             while (true)
             {
-                members = Members();
+                tunnels = fold.State.Tunnels;
                 try
                 {
                     if (bridges.Needs().Any())
-                        await bridges.RepairAsync(members, cancellationToken);
+                        await bridges.RepairAsync(Members(), cancellationToken);
                     told = null;
                 }
                 catch (Exception e) when (e is SwitchException or NetlinkException)
