@@ -72,6 +72,8 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         ProgressLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
         var agents = new AgentChecks(kubectl, api);
         (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
+        var sizing = new SizingChecks(named.Length == 0 ? all : await ClusterNode.ListAsync(api, [], cancellationToken));
+        results.AddRange(sizing.Resources(installation.Resources));
         results.AddRange(await agents.RunAsync(nodes, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
         var upgrade = new UpgradeChecks(run);
@@ -79,7 +81,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
         {
             foreach (var group in Groups([.. nodes.Where(node => !node.IsSilent)]))
-                results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, agents, group));
+                results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, agents, sizing, group));
         }
         var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
             isUpgrade ? upgrade.Changes : null);
@@ -88,9 +90,9 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
     }
 
-    private static async Task<List<CheckResult>> CheckAsync(CheckRun run, AgentChecks agents, ClusterNode[] group)
+    private static async Task<List<CheckResult>> CheckAsync(CheckRun run, AgentChecks agents, SizingChecks sizing, ClusterNode[] group)
     {
-        var onNodes = new NodeChecks(run, agents).RunAsync(group);
+        var onNodes = new NodeChecks(run, agents, sizing).RunAsync(group);
         var betweenPods = new PodChecks(run).RunAsync([.. group.Where(node => agents.IsReady(node.Name))]);
         // Both must have cleaned up before a failure of either ends the command.
         return [.. (await Task.WhenAll(onNodes, betweenPods)).SelectMany(results => results)];

@@ -5,14 +5,15 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Inspects each node from a pod on its host network. That works before the installation, and while an agent can't start.</summary>
-internal sealed class NodeChecks(CheckRun run, AgentChecks agents)
+internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks sizing)
 {
     public async Task<List<CheckResult>> RunAsync(ClusterNode[] nodes)
     {
         await using var objects = TemporaryObjects.Privileged(run.Kubectl, run.Installation, run.Interrupted);
         var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
         var reports = await Task.WhenAll(nodes.Select((node, i) => InspectAsync(node, pods[i], nodes)));
-        List<CheckResult> results = [.. nodes.SelectMany((node, i) => reports[i].Results.Select(result => result with { Node = node.Name }))];
+        List<CheckResult> results =
+            [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.Neighbors(reports[i])).Select(result => result with { Node = node.Name }))];
         results.AddRange(await new ControlPathChecks(run).RunAsync(
             [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
         // An agent, or the plugin that it is to join, has the ports already.

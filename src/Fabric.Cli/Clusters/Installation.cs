@@ -21,6 +21,8 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
 
     public bool IsInstalled { get; private init; }
 
+    public AgentResources Resources { get; private init; } = new(SizingChecks.Sizes[0].Millicores / 1000m, SizingChecks.Sizes[0].MemoryMiB << 20, null);
+
     public bool HasOvsPods { get; private init; }
 
     /// <summary>False if it is installed from the manifests.</summary>
@@ -57,6 +59,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
         return new Installation((string)agent["image"]!, NamesIn(pod["imagePullSecrets"]), options)
         {
             IsInstalled = true, HasOvsPods = objects.ContainsKey("DaemonSet/fabric-ovs"), ApiServer = apiServer,
+            Resources = new AgentResources(0, 0, null).With(agent["resources"]),
             UsesHelm = (string?)objects["DaemonSet/fabric-node"]!["metadata"]!["labels"]?["app.kubernetes.io/managed-by"] == "Helm",
             OutdatedPods =
             [
@@ -81,18 +84,19 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
                 Image = values?["image"] is { } image ? ImageOf(image) : Image,
                 PullSecrets = values?["imagePullSecrets"] is { } secrets ? NamesIn(secrets) : PullSecrets,
                 Options = Merge(Options, values?["options"]),
+                Resources = Resources.With(values?["agent"]?["resources"]),
                 HasOvsPods = (bool?)values?["ovs"]?["enabled"] ?? HasOvsPods,
                 ApiServer = ApiServerOf(values?["apiServer"], ApiServer, defaultPort: "6443"),
             };
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
             throw new CommandException(ExitCode.Usage, $"-f {file}: {e.Message}", e);
         }
         catch (InvalidOperationException e)
         {
             throw new CommandException(ExitCode.Usage,
-                $"-f {file}: image, imagePullSecrets, options, apiServer or ovs has the wrong type; see helm show values", e);
+                $"-f {file}: image, imagePullSecrets, options, agent, apiServer or ovs has the wrong type; see helm show values", e);
         }
     }
 

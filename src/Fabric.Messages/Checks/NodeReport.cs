@@ -6,7 +6,16 @@ namespace Fabric.Messages;
 
 /// <summary>What <c>fabric-node check</c> prints for <c>fabric check</c>.</summary>
 /// <param name="Underlay">Null if the options are invalid, or the node has no underlay address.</param>
-public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderlay? Underlay);
+public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderlay? Underlay)
+{
+    /// <summary>One for each IP family of the underlay; null from an earlier release.</summary>
+    public ImmutableArray<NeighborTable>? NeighborTables { get; init; }
+}
+
+/// <summary>The kernel's table of ARP or neighbor discovery entries, which the node and all its pods share.</summary>
+/// <param name="Limit">The value of <c>gc_thresh3</c>.</param>
+/// <param name="Subnet">The nodes in it take an entry each.</param>
+public sealed record NeighborTable(int Limit, Cidr Subnet);
 
 /// <summary>How the agent would use the node's network.</summary>
 /// <param name="PacketBytes">The size of a tunnel packet that carries a pod's largest packet.</param>

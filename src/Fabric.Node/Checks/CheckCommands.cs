@@ -41,7 +41,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 .. network.Run(),
                 FirewallCheck.Run(),
                 .. CniConfigurationCheck.Run(options, host, File.ReadAllText("/proc/self/mountinfo")),
-            ], network.Underlay);
+            ], network.Underlay) { NeighborTables = network.NeighborTables() };
             Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.NodeReport));
             return report.Results.Any(r => r.Status == CheckStatus.Failed) ? 1 : 0;
         });

@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Net;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Linux.Route;
 using Fabric.Messages;
@@ -31,6 +33,15 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
             return [CheckResult.Fail("mtu", e.Message, "give the node an InternalIP that one of its interfaces has (kubelet --node-ip)")];
         }
     }
+
+    /// <summary>Call it after <see cref="Run"/>. Linux has these settings only in the host's network namespace.</summary>
+    public ImmutableArray<NeighborTable> NeighborTables() =>
+    [
+        .. from subnet in ConnectedSubnets.Of(Underlay?.Addresses ?? []).DistinctBy(subnet => subnet.IsV6)
+           let path = $"/proc/sys/net/{(subnet.IsV6 ? "ipv6" : "ipv4")}/neigh/default/gc_thresh3"
+           where File.Exists(path)
+           select new NeighborTable(int.Parse(File.ReadAllText(path), CultureInfo.InvariantCulture), subnet),
+    ];
 
     private CheckResult CheckMtu(ImmutableArray<IpAddress> addresses)
     {

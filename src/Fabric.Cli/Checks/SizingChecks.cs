@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using System.Numerics;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/install/large-clusters.md). What fits is not reported.</summary>
+/// <param name="all">All nodes of the cluster, also those that are not checked.</param>
+internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
+{
+    private const string Page = "docs/install/large-clusters.md";
+    private const long Mebi = 1 << 20;
+
+    /// <summary>For a node's pods and its other neighbors.</summary>
+    private const int FurtherNeighbors = 512;
+
+    /// <summary>The first row is the chart's default.</summary>
+    public static ImmutableArray<AgentSize> Sizes { get; } = [new(500, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
+
+    /// <summary>The leader's peak, as a multiple of its request.</summary>
+    public static int LimitFactor => 2;
+
+    public IEnumerable<CheckResult> Resources(AgentResources resources)
+    {
+        const string Name = "agent-resources";
+        var size = Sizes.FirstOrDefault(size => all.Length <= size.Nodes) ?? Sizes[^1];
+        if (all.Length > size.Nodes)
+            yield return CheckResult.Warn(Name, $"the cluster has {all.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {Page}");
+        if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
+        {
+            yield return CheckResult.Warn(Name, $"the agents request less than {all.Length} nodes need",
+                $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({Page})");
+        }
+        if (resources.MemoryLimitBytes < LimitFactor * size.MemoryMiB * Mebi)
+        {
+            yield return CheckResult.Warn(Name, $"the leader of {all.Length} nodes may exceed the agents' memory limit",
+                $"remove agent.resources.limits.memory, or set it to {LimitFactor * size.MemoryMiB}Mi ({Page})");
+        }
+    }
+
+    public IEnumerable<CheckResult> Neighbors(NodeReport report) =>
+        from table in report.NeighborTables ?? []
+        let nodes = all.Count(node => node.Addresses.Any(table.Subnet.Contains))
+        where nodes + FurtherNeighbors > table.Limit
+        let needed = BitOperations.RoundUpToPowerOf2((uint)(nodes + FurtherNeighbors))
+        select CheckResult.Warn("neighbor-table", $"{nodes} nodes are in {table.Subnet}, and the kernel's neighbor table holds {table.Limit} entries",
+            $"set the sysctl net.{(table.Subnet.IsV6 ? "ipv6" : "ipv4")}.neigh.default.gc_thresh3 to {needed} ({Page})");
+}
+
+/// <summary>The agent's requests in a cluster of up to so many nodes.</summary>
+internal sealed record AgentSize(int Nodes, int Millicores, int MemoryMiB);

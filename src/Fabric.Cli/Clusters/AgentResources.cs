@@ -1,0 +1,26 @@
+using System.Text.Json.Nodes;
+using k8s.Models;
+
+namespace Fabric.Cli;
+
+/// <summary>The requests and the memory limit of the agent's container. A missing request is 0.</summary>
+internal sealed record AgentResources(decimal Cpu, decimal MemoryBytes, decimal? MemoryLimitBytes)
+{
+    /// <summary>Applies a container's or the chart's <c>resources</c>.</summary>
+    /// <exception cref="FormatException">A value is no quantity.</exception>
+    public AgentResources With(JsonNode? resources) => new(
+        Quantity(resources?["requests"]?["cpu"]) ?? Cpu, Quantity(resources?["requests"]?["memory"]) ?? MemoryBytes,
+        Quantity(resources?["limits"]?["memory"]) ?? MemoryLimitBytes);
+
+    private static decimal? Quantity(JsonNode? value)
+    {
+        try
+        {
+            return value is null ? null : new ResourceQuantity(value.ToString()).ToDecimal();
+        }
+        catch (Exception e) when (e is ArgumentException or FormatException or OverflowException)
+        {
+            throw new FormatException($"'{value}' in the agent's resources is no quantity such as 100m or 250Mi", e);
+        }
+    }
+}
