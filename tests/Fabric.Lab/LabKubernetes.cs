@@ -80,6 +80,12 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>The path of a kubeconfig for a user who may do everything.</summary>
     public string AdminKubeconfig { get; }
 
+    /// <summary>Further arguments of the API server, from its next <see cref="Restart"/> on.</summary>
+    public IReadOnlyList<string> Arguments { get; set; } = [];
+
+    /// <summary>Where its etcd takes clients.</summary>
+    public string EtcdUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");
+
     private string Local => _isRemote ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
 
     private string ServiceAccountKey => Path.Combine(Folder, "service-account.key");
@@ -176,12 +182,11 @@ public sealed partial class LabKubernetes : IDisposable
 
     private Process LaunchEtcd()
     {
-        var client = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");
         var peer = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPeerPort}");
         return Launch("etcd",
         [
             Path.Combine(Assets, "etcd"), "--data-dir", Path.Combine(Folder, "etcd-data"), "--logger=zap", "--log-level=warn",
-            "--listen-client-urls", client, "--advertise-client-urls", client, "--unsafe-no-fsync",
+            "--listen-client-urls", EtcdUrl, "--advertise-client-urls", EtcdUrl, "--unsafe-no-fsync",
             // As kubeadm sets it. The API server's bookmarks advance only when etcd reports progress.
             "--experimental-watch-progress-notify-interval=5s",
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}",
@@ -191,7 +196,7 @@ public sealed partial class LabKubernetes : IDisposable
     private Process LaunchServer() => Launch("kube-apiserver",
     [
         Path.Combine(Assets, "kube-apiserver"),
-        string.Create(CultureInfo.InvariantCulture, $"--etcd-servers=http://127.0.0.1:{_etcdPort}"),
+        $"--etcd-servers={EtcdUrl}",
         "--bind-address=127.0.0.1", "--advertise-address=192.0.2.1",
         string.Create(CultureInfo.InvariantCulture, $"--secure-port={Port}"),
         $"--tls-cert-file={Path.Combine(Folder, "server.pem")}", $"--tls-private-key-file={Path.Combine(Folder, "server.key")}",
@@ -202,7 +207,7 @@ public sealed partial class LabKubernetes : IDisposable
         .. _hasControllers
             ? ["--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", .. ForKubelets()]
             : (string[])["--authorization-mode=RBAC", "--disable-admission-plugins=ServiceAccount"],
-        "--endpoint-reconciler-type=none", "--allow-privileged=true", $"--cert-dir={Folder}",
+        "--endpoint-reconciler-type=none", "--allow-privileged=true", $"--cert-dir={Folder}", .. Arguments,
     ]);
 
     private Process Launch(string name, List<string> command)
@@ -219,8 +224,7 @@ public sealed partial class LabKubernetes : IDisposable
     /// <summary>One request to the JSON gateway of the server's etcd.</summary>
     private JsonDocument Etcd(string call, string body)
     {
-        var url = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}/v3/{call}");
-        return JsonDocument.Parse(Send(new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(body) }));
+        return JsonDocument.Parse(Send(new HttpRequestMessage(HttpMethod.Post, $"{EtcdUrl}/v3/{call}") { Content = new StringContent(body) }));
     }
 
     /// <summary>One request as the admin. Polling with kubectl would take more processor time than the server's start.</summary>

@@ -141,6 +141,9 @@ public sealed class ScratchOvs : IDisposable
     /// <summary>What ovs-vswitchd has logged so far.</summary>
     public string VswitchdLog => File.Exists(_vswitchd.LogFile) ? File.ReadAllText(_vswitchd.LogFile) : "";
 
+    /// <summary>The path of ovsdb-server's log.</summary>
+    public string DatabaseLog => _database.LogFile;
+
     /// <summary>Kills the daemons and removes the folder, and the namespace if it was made here.</summary>
     public void Dispose() => _cleanup.Dispose();
 

@@ -1,8 +1,6 @@
 // All other code must stay on the loop's thread. This file makes that thread, and awaits its end from other threads.
 #pragma warning disable RS0030
 
-using System.Collections.Concurrent;
-
 namespace Fabric.Actors;
 
 /// <summary>One thread that runs everything posted to it, in order. A plain <c>await</c> in posted work resumes on it.</summary>
@@ -12,10 +10,12 @@ namespace Fabric.Actors;
 /// </remarks>
 public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
 {
-    private readonly BlockingCollection<(SendOrPostCallback Callback, object? State)> _queue = [];
+    // Also the monitor that the thread waits on. BlockingCollection would spin before each wait, a fifth of an idle agent's processor time.
+    private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = [];
     private readonly Action<Exception> _unhandled;
     private readonly Thread _thread;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private bool _isEnding;
 
     /// <param name="unhandled">Receives an exception that escaped from posted work. That is a bug; the loop continues.</param>
     public EventLoop(string name, Action<Exception> unhandled)
@@ -27,13 +27,13 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
 
     public override void Post(SendOrPostCallback d, object? state)
     {
-        try
+        lock (_queue)
         {
-            _queue.Add((d, state));
-        }
-        catch (InvalidOperationException)
-        {
-            // The loop has ended. Work that would have resumed here is dropped, as after a SIGKILL.
+            // Work that would have resumed here is dropped, as after a SIGKILL.
+            if (_isEnding)
+                return;
+            _queue.Enqueue((d, state));
+            Monitor.Pulse(_queue);
         }
     }
 
@@ -45,7 +45,7 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
     private void Run()
     {
         SetSynchronizationContext(this);
-        foreach (var (callback, state) in _queue.GetConsumingEnumerable())
+        while (Take() is var (callback, state))
         {
             try
             {
@@ -59,10 +59,25 @@ public sealed class EventLoop : SynchronizationContext, IAsyncDisposable
         _ended.SetResult();
     }
 
+    /// <returns>Null when the loop ends.</returns>
+    private (SendOrPostCallback Callback, object? State)? Take()
+    {
+        lock (_queue)
+        {
+            while (_queue.Count == 0 && !_isEnding)
+                Monitor.Wait(_queue);
+            return _queue.TryDequeue(out var work) ? work : null;
+        }
+    }
+
     /// <summary>Runs what is queued, then ends the thread. Must not be called from the loop itself.</summary>
     public async ValueTask DisposeAsync()
     {
-        _queue.CompleteAdding();
+        lock (_queue)
+        {
+            _isEnding = true;
+            Monitor.Pulse(_queue);
+        }
         await _ended.Task.ConfigureAwait(false);
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Fabric.Actors;
+using Fabric.Linux.Netlink;
 using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Agent.Endpoints;
@@ -68,6 +69,9 @@ public sealed class MetricsServer(
             using var process = Process.GetCurrentProcess();
             metrics.Set("process_resident_memory_bytes", "Resident memory size in bytes.", process.WorkingSet64);
             metrics.Set("process_start_time_seconds", "Start time of the process since the Unix epoch in seconds.", _startSeconds ??= StartOf(process));
+            metrics.Set("fabric_assemblies", "Loaded .NET assemblies.", AppDomain.CurrentDomain.GetAssemblies().Length);
+            metrics.Counter("fabric_allocated_bytes_total", "Bytes allocated on the managed heap.").IncTo(GC.GetTotalAllocatedBytes());
+            metrics.Counter("fabric_netlink_messages_total", "Netlink messages sent, without those of libnftables.").IncTo(NetlinkSocket.SentMessages);
             metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", status?.Readiness.IsReady == true);
             metrics.Set("fabric_event_loop_responding", "1 if the event loop answered this scrape; if 0, gauges have earlier values.", status is not null);
             if (horizon is not null)

@@ -26,10 +26,15 @@ public sealed class NetlinkSocket : IDisposable
     private const int ReceiveBytes = 64 * 1024;
     private const int DumpAttempts = 16;
 
+    private static long s_sent;
+
     private readonly Lock _gate = new();
     private uint _sequence;
 
     private NetlinkSocket(SafeFileHandle handle) => Handle = handle;
+
+    /// <summary>How many messages all sockets of this process have sent.</summary>
+    public static long SentMessages => Interlocked.Read(ref s_sent);
 
     internal SafeFileHandle Handle { get; }
 
@@ -137,6 +142,7 @@ public sealed class NetlinkSocket : IDisposable
             batch.Writer.SetSequence(batch.Entries[first + i].Offset, ++_sequence);
             pending += batch.Entries[first + i].Acknowledged ? 1 : 0;
         }
+        Interlocked.Add(ref s_sent, count);
         Send(batch.Writer.Written[start..end], batch.Entries[first].Operation);
         var answered = new bool[count];
         var buffer = ArrayPool<byte>.Shared.Rent(ReceiveBytes);
@@ -183,6 +189,7 @@ public sealed class NetlinkSocket : IDisposable
         writer.SetSequence(writer.BeginMessage(type, NetlinkBatch.Request | NetlinkBatch.Dump), ++_sequence);
         write(writer);
         writer.EndMessage();
+        Interlocked.Increment(ref s_sent);
         Send(writer.Written, operation);
         var buffer = ArrayPool<byte>.Shared.Rent(ReceiveBytes);
         var consistent = true;

@@ -14,7 +14,7 @@ internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
 
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMinutes(1);
 
-    /// <summary>What is worth a pause of some tens of milliseconds.</summary>
+    /// <summary>What is worth a pause of some tens of milliseconds. A larger heap pauses for longer, so it must have grown by a quarter.</summary>
     private const long Much = 16 << 20;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -26,7 +26,7 @@ internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
         while (await looks.WaitForNextTickAsync(stoppingToken))
         {
             // An idle agent allocates so little that the collector would not run, and so give nothing back, for hours.
-            if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Much)
+            if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Math.Max(Much, kept / 4))
                 kept = Collect();
         }
     }
