@@ -115,7 +115,7 @@ soak: ## Simulate with new seeds for SECONDS=60, or with MILLIONS=100 ask about 
 .PHONY: bench
 bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach runs one; KERNEL=1: on the kernel datapath)
 	@$(STEP) 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
-	@$(if $(KERNEL),scripts/test-kernel.sh) dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
+	@$(if $(KERNEL),scripts/test-kernel.sh,KUBEBUILDER_ASSETS=$$(scripts/install-kubernetes.sh)) dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
 
 .PHONY: picture
 picture: ## Update the README's screenshot of the web UI, from the journals of a lab with real nodes

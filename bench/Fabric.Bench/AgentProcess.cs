@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Fabric.Lab;
 
 namespace Fabric.Bench;
 
@@ -20,6 +21,7 @@ internal sealed class AgentProcess : IDisposable
         start.Environment["MALLOC_ARENA_MAX"] = "1";
         StartedAt = Stopwatch.GetTimestamp();
         _process = Process.Start(start) ?? throw new InvalidOperationException("ip did not start");
+        AppDomain.CurrentDomain.ProcessExit += Kill;
         _process.OutputDataReceived += Write;
         _process.ErrorDataReceived += Write;
         _process.BeginOutputReadLine();
@@ -27,6 +29,8 @@ internal sealed class AgentProcess : IDisposable
     }
 
     public long StartedAt { get; }
+
+    public int Id => _process.Id;
 
     public bool HasExited => _process.HasExited;
 
@@ -45,15 +49,24 @@ internal sealed class AgentProcess : IDisposable
         }
     }
 
+    /// <summary>SIGTERM; returns when the agent has ended.</summary>
+    public void Terminate()
+    {
+        LabCommand.Run("/bin/sh", "-c", $"kill -TERM {Id}");
+        _process.WaitForExit();
+    }
+
     /// <summary>SIGKILL, as nobody says goodbye in a crash.</summary>
     public void Dispose()
     {
-        if (!_process.HasExited)
-            _process.Kill();
+        AppDomain.CurrentDomain.ProcessExit -= Kill;
+        _process.Kill();
         _process.WaitForExit();
         _process.Dispose();
         _log.Dispose();
     }
+
+    private void Kill(object? sender, EventArgs e) => _process.Kill();
 
     private long FieldOf(string field) => long.Parse(
         File.ReadLines($"/proc/{_process.Id}/status").First(l => l.StartsWith(field, StringComparison.Ordinal))

@@ -9,6 +9,9 @@ namespace Fabric.Bench;
 /// <param name="node">The namespace that the plugin is to run in; null for a plugin to which that is the same.</param>
 internal sealed class CniPlugin(string binary, string configuration, string folder, LabNamespace? node)
 {
+    /// <summary>The UIDs of the pods that an API server has, by their names.</summary>
+    public Dictionary<string, string> PodUids { get; } = [];
+
     public TimeSpan Add(string container, LabNamespace pod) => Timed("ADD", container, pod, "");
 
     public TimeSpan Del(string container, LabNamespace pod) => Timed("DEL", container, pod, "");
@@ -28,7 +31,8 @@ internal sealed class CniPlugin(string binary, string configuration, string fold
             ["CNI_NETNS"] = pod?.NetnsPath ?? "",
             ["CNI_IFNAME"] = "eth0",
             ["CNI_PATH"] = Binaries.ReferencePlugins,
-            ["CNI_ARGS"] = $"IgnoreUnknown=1;K8S_POD_NAMESPACE=bench;K8S_POD_NAME={container};K8S_POD_UID=0f3c1a2b-{container}",
+            ["CNI_ARGS"] = $"IgnoreUnknown=1;K8S_POD_NAMESPACE=bench;K8S_POD_NAME={container};"
+                + $"K8S_POD_UID={PodUids.GetValueOrDefault(container, $"0f3c1a2b-{container}")}",
             ["PATH"] = "/usr/sbin:/usr/bin:/sbin:/bin",
         };
         (int, TimeSpan) run() => ChildProcess.Run(binary, environment, input, OutputOf(command, container));

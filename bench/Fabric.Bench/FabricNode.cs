@@ -6,6 +6,9 @@ namespace Fabric.Bench;
 /// <summary>One node with its own Open vSwitch, the agent on it, and the CNI binary that speaks to that agent.</summary>
 internal sealed class FabricNode : IDisposable
 {
+    /// <summary>198.18.0.0/15 is for benchmarks (RFC 2544), so no network of this machine has it.</summary>
+    private const string UnderlayNetwork = "198.19.255.0";
+
     private readonly LabUnderlay _underlay;
     private readonly LabNode _node;
     private readonly string _folder;
@@ -32,14 +35,14 @@ internal sealed class FabricNode : IDisposable
         (_first, Options) = (first ?? this, [.. options]);
         _program = build is null ? Binaries.Node : Binaries.In(build, "fabric-node");
         _folder = Directory.CreateTempSubdirectory("fab-t-bench-").FullName;
-        _underlay = first?._underlay ?? LabUnderlay.Create(datapath: datapath);
+        _underlay = first?._underlay ?? LabUnderlay.Create(UnderlayNetwork, datapath: datapath);
         _node = LabNode.Create(_underlay);
         CniSocket = Path.Combine(_folder, "cni.sock");
         Cni = new CniPlugin(build is null ? Binaries.Cni : Binaries.In(build, "fabric-cni"),
             $$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric","agentSocket":"{{CniSocket}}" """.TrimEnd(), Calls("fabric"), null);
     }
 
-    /// <summary>Of the agent, beside those that each benchmark needs.</summary>
+    /// <summary>Pairs of a flag and its value for the agent. They replace those that each benchmark has.</summary>
     public List<string> Options { get; }
 
     public LabUnderlay Underlay => _underlay;
@@ -58,6 +61,16 @@ internal sealed class FabricNode : IDisposable
 
     public AgentProcess Agent => _agent ?? throw new InvalidOperationException("the agent does not run");
 
+    /// <summary>Whether an ADD would be served.</summary>
+    public bool IsReady
+    {
+        get
+        {
+            ThrowIfAgentEnded();
+            return File.Exists(CniSocket) && Cni.Call("STATUS", "status", null, "").ExitCode == 0;
+        }
+    }
+
     /// <summary>Another node of the same cluster. Dispose it before this one.</summary>
     public FabricNode AddPeer() => new(this, _underlay.Datapath, null, Options);
 
@@ -71,8 +84,7 @@ internal sealed class FabricNode : IDisposable
         LaunchAgent();
         while (true)
         {
-            ThrowIfAgentEnded();
-            if (File.Exists(CniSocket) && Cni.Call("STATUS", "status", null, "").ExitCode == 0)
+            if (IsReady)
                 return Stopwatch.GetElapsedTime(Agent.StartedAt);
             if (Stopwatch.GetElapsedTime(Agent.StartedAt) > TimeSpan.FromSeconds(60))
                 throw new InvalidOperationException($"the agent is not ready after a minute: {File.ReadAllText(LogPath)}");
@@ -84,13 +96,15 @@ internal sealed class FabricNode : IDisposable
     public void LaunchAgent()
     {
         _agent?.Dispose();
-        _agent = new AgentProcess(_program, _node.Namespace.Name,
+        string[] arguments =
         [
             "--node-name", _first == this ? "bench" : _node.Name, "--state-dir", StateFolder, "--cluster-store", "sqlite:" + ClusterFile,
             "--cluster-cidr", "10.128.0.0/9", "--node-prefix-length", "22", "--underlay-address", $"{_node.Address}",
             "--datapath-type", _node.Ovs.Datapath.Type, "--ovs-db", _node.Ovs.Endpoint, "--ovs-run-dir", _node.Ovs.RunFolder,
             "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. Options,
-        ], LogPath);
+        ];
+        var last = arguments.Chunk(2).Reverse().DistinctBy(option => option[0]);
+        _agent = new AgentProcess(_program, _node.Namespace.Name, last.SelectMany(option => option), LogPath);
     }
 
     public void ThrowIfAgentEnded()

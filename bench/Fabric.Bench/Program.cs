@@ -1,13 +1,19 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Fabric.Bench;
 using Fabric.Lab;
 
 CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
 
+// The agents and the lab are removed when the process exits, which a signal alone would not wait for.
+using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => Environment.Exit(1));
+using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Environment.Exit(1));
+
 var words = args.Where(word => word != "--smallest").ToList();
 var jsonPath = Option("--json");
 int[] pods = [.. (Option("--pods") ?? Scale.Of("0,100,250", "0")).Split(',').Select(int.Parse)];
 int[] millions = [.. (Option("--millions") ?? Scale.Of("1,10", "1")).Split(',').Select(int.Parse)];
+int[] nodes = [.. (Option("--nodes") ?? Scale.Of("5000", "200")).Split(',').Select(int.Parse)];
 var build = Option("--build") ?? (Scale.IsSmallest ? LabCheckout.Out : null);
 var rounds = int.Parse(Option("--rounds") ?? Scale.Of("60", "2"));
 var journals = Option("--journals");
@@ -45,6 +51,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("counts", true, KernelCountsBenchmark.RunAsync),
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("mesh", true, MeshBenchmark.RunAsync),
+    ("cluster", true, results => LargeClusterBenchmark.RunAsync(results, nodes, rounds)),
     ("memory", true, MemoryBenchmark.RunAsync),
     ("churn", true, ChurnBenchmark.RunAsync),
     ("compare", true, results => build is null
@@ -85,7 +92,7 @@ string? Option(string name)
 int Usage()
 {
     Console.Error.WriteLine($"usage: Fabric.Bench all | {string.Join(" | ", benchmarks.Select(b => b.Name))} [--pods 0,100,250] [--millions 1,10] "
-        + "[--rounds 60] [--smallest] [--build FOLDER] [--journals FOLDER] [--json PATH]");
+        + "[--nodes 5000] [--rounds 60] [--smallest] [--build FOLDER] [--journals FOLDER] [--json PATH]");
     Console.Error.WriteLine("       Fabric.Bench journals --into FOLDER    writes the journals of a made-up cluster: 200 nodes, 10,000 pods, a million events");
     return 2;
 }

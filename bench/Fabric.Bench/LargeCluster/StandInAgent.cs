@@ -1,0 +1,67 @@
+using System.Net;
+using Akka.Actor;
+using Fabric.Cluster;
+using Fabric.Remoting;
+
+namespace Fabric.Bench;
+
+/// <summary>An agent's part in the Akka cluster, without a node: the real code, with its own connections to the API server and the other agents.</summary>
+internal sealed class StandInAgent : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Kubernetes.KubernetesApi _api;
+    private readonly List<Task> _running = [];
+
+    private StandInAgent(ClusterStoreUri.Kubernetes store) =>
+        (Store, _api) = (store.Open(StandIns.ClusterName, TimeProvider.System), Kubernetes.KubernetesApi.Open(store.Place, TimeProvider.System));
+
+    public IClusterStore Store { get; }
+
+    public AgentCluster Cluster { get; private set; } = null!;
+
+    /// <param name="leader">The leader's address. A member passes its clients' requests on to it.</param>
+    public static async Task<StandInAgent> StartAsync(string node, IPAddress address, ClusterStoreUri.Kubernetes store, Func<Address?> leader)
+    {
+        var agent = new StandInAgent(store);
+        var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Place.Namespace), node, address, new CertificateTimes(),
+            TimeProvider.System, static _ => { }, agent._stop.Token);
+        var options = new AgentClusterOptions(node, new IPEndPoint(address, 0))
+        {
+            System = new ClusterSystemOptions { Answers = new Relay(agent, leader) },
+            // All stand-ins have one address.
+            Limits = new TransportLimits { HandshakesPerAddress = 256 },
+        };
+        agent.Cluster = new AgentCluster(options, agent.Store, certificates, TimeProvider.System, static _ => { });
+        agent.Run(agent.Cluster.RunAsync);
+        return agent;
+    }
+
+    /// <summary>Runs work until this agent ends.</summary>
+    public void Run(Func<CancellationToken, Task> work) => _running.Add(Task.Run(() => work(_stop.Token)));
+
+    public async ValueTask DisposeAsync()
+    {
+        var system = Cluster.Status.System as ExtendedActorSystem;
+        await _stop.CancelAsync();
+        system?.Abort();
+        try
+        {
+            await Task.WhenAll(_running);
+        }
+        catch (OperationCanceledException)
+        {
+            // The work was cancelled above.
+        }
+        await Store.DisposeAsync();
+        _api.Dispose();
+        _stop.Dispose();
+    }
+
+    private sealed class Relay(StandInAgent agent, Func<Address?> leader) : IAnswers
+    {
+        public bool IsLasting(string question) => true;
+
+        public Task AnswerAsync(string question, Action<int> begin, Stream answer, CancellationToken cancellationToken) =>
+            RemoteAnswer.CopyAsync(agent.Cluster.Status.System!, leader()!, $"{question}&for=all", begin, answer, cancellationToken);
+    }
+}
