@@ -180,7 +180,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         }
     }
 
-    /// <summary>Watches for the kind's CustomResourceDefinition. Polling for each absent kind would be most of what idle agents ask of the API server.</summary>
+    /// <summary>Watches for the kind's CustomResourceDefinition. Polling for absent kinds would be most of an idle agent's requests.</summary>
     /// <returns>Whether it has just been created. False when the watch has ended or is not permitted, or if it exists but the kind is not served.</returns>
     private async Task<bool> WaitForDefinitionAsync(CancellationToken cancellationToken)
     {

@@ -52,7 +52,7 @@ public sealed class SizingChecksTests
     [Fact]
     public void The_manual_and_the_chart_have_the_same_sizes()
     {
-        var (page, first) = (File.ReadAllText(Path.Combine(LabCheckout.Root, "docs/install/large-clusters.md")), SizingChecks.Sizes[0]);
+        var (page, first) = (File.ReadAllText(Path.Combine(LabCheckout.Root, "docs/reference/large-clusters.md")), SizingChecks.Sizes[0]);
 
         Assert.All(SizingChecks.Sizes, size => Assert.Contains(
             FormattableString.Invariant($"| {size.Nodes:n0} | {size.Millicores}m | {size.MemoryMiB}Mi |"), page, StringComparison.Ordinal));

@@ -16,7 +16,7 @@ public sealed class CostBudgetLab() : KubernetesLab(1, isStore: true, ("pod-cidr
     }
 }
 
-/// <summary>Counts that stand for the agent's speed and size. Lower a budget when a change allows it; a change that raises one must be worth it on every node.</summary>
+/// <summary>Counts that stand for the agent's speed and size. Lower a budget when you can. Raising one costs every node.</summary>
 public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output) : IClassFixture<CostBudgetLab>
 {
     private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 400_000;

@@ -12,8 +12,6 @@ namespace Fabric.Lab;
 /// </summary>
 public sealed partial class LabKubernetes : IDisposable
 {
-    private static readonly TimeSpan StartWithin = TimeSpan.FromSeconds(60);
-
     private readonly LabAuthority _authority;
     private readonly IDisposable _cleanup;
     private readonly string _serviceCidrs;
@@ -82,6 +80,9 @@ public sealed partial class LabKubernetes : IDisposable
 
     /// <summary>Further arguments of the API server, from its next <see cref="Restart"/> on.</summary>
     public IReadOnlyList<string> Arguments { get; set; } = [];
+
+    /// <summary>How long a start may take.</summary>
+    public TimeSpan StartWithin { get; set; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Where its etcd takes clients.</summary>
     public string EtcdUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");

@@ -94,7 +94,8 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             return;
         }
         var identity = new NodeIdentity(
-            node.Options.NodeName, node.NodeUid, last, node.Vteps, node.Vteps, node.Version, node.Streams.Catalog.Level, objectUid);
+            node.Options.NodeName, node.NodeUid, last, node.Vteps, node.Vteps, node.Version, node.Streams.Catalog.Level, objectUid)
+        { IsNew = last == 0 };
         var lease = new NodeLease(store, identity, node.Options.LeaseDuration, time, log.Warn)
         {
             Heard = Heard,

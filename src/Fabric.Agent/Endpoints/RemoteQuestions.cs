@@ -19,8 +19,8 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string,
     /// <summary>Answers another agent. Mutating requests are refused: they are available only on the node's own admin socket.</summary>
     public async Task AnswerAsync(string question, Action<int> begin, Stream answerTo, CancellationToken cancellationToken)
     {
-        var parts = question.Split('?', 2);
-        if (find(parts[0]) is null)
+        var path = PathOf(question);
+        if (find(path) is null)
         {
             begin(404);
             return;
@@ -29,8 +29,8 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string,
         var context = new DefaultHttpContext();
         context.Features.Set<IHttpRequestLifetimeFeature>(lifetime);
         context.Request.Method = HttpMethods.Get;
-        context.Request.Path = parts[0];
-        context.Request.QueryString = new QueryString(parts.Length == 2 ? $"?{parts[1]}" : null);
+        context.Request.Path = path;
+        context.Request.QueryString = new QueryString(question[path.Length..]);
         await using var body = new BeginningStream(answerTo, () => begin(context.Response.StatusCode));
         context.Response.Body = body;
         await answer(context);
@@ -39,7 +39,9 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string,
             throw new IOException("the answer ended in the middle");
     }
 
-    public bool IsLasting(string question) => question.Split('?', 2) is [var path, _] && find(path) is { IsLasting: true };
+    public bool IsLasting(string question) => question.Contains('?', StringComparison.Ordinal) && find(PathOf(question)) is { IsLasting: true };
+
+    private static string PathOf(string question) => question.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? question[..end] : question;
 
     private sealed class Lifetime : IHttpRequestLifetimeFeature
     {

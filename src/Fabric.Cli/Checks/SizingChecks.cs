@@ -4,11 +4,11 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/install/large-clusters.md). What fits is not reported.</summary>
+/// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/reference/large-clusters.md). What fits is not reported.</summary>
 /// <param name="all">All nodes of the cluster, also those that are not checked.</param>
 internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
 {
-    private const string Page = "docs/install/large-clusters.md";
+    private const string Page = "docs/reference/large-clusters.md";
     private const long Mebi = 1 << 20;
 
     /// <summary>For a node's pods and its other neighbors.</summary>

@@ -51,6 +51,9 @@ public sealed class NodeLease(
     /// <exception cref="OperationCanceledException">Cancelled, also while the store can't be reached.</exception>
     public async Task<NodeLeaseRecord> AcquireAsync(CancellationToken cancellationToken)
     {
+        // A uid that was just drawn has no rival, so a new node need not read the leases of all others.
+        if (identity.IsNew && await TakeAsync(new LeaseObserver(time), cancellationToken) is { } first)
+            return first;
         if (await AcquireAtOnceAsync(cancellationToken) is { } free)
             return free;
         var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, report);
@@ -304,4 +307,8 @@ public sealed record NodeIdentity(
     ImmutableArray<IpAddress> Vteps,
     string Version,
     int EventLevel,
-    string? ObjectUid = null);
+    string? ObjectUid = null)
+{
+    /// <summary>Whether the uid was drawn in this start of the agent.</summary>
+    public bool IsNew { get; init; }
+}

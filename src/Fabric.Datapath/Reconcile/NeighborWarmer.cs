@@ -11,8 +11,8 @@ namespace Fabric.Datapath.Reconcile;
 public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> state, TimeProvider time, AgentLog log)
 {
     /// <summary>
-    /// With more VTEPs, none is resolved ahead of time. Each takes an entry in the neighbor tables of both nodes, and all pods of a node share that table, which
-    /// holds 1,024 entries by default.
+    /// With more VTEPs, none is resolved ahead of time. Each takes an entry in the neighbor tables of both nodes, and all pods of a node share that table,
+    /// which holds 1,024 entries by default.
     /// </summary>
     public const int MaxVteps = 256;
 

@@ -106,7 +106,8 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         ]);
         var request = $"WATCH {kind}";
         // Keep-alive finds a server whose machine is gone much sooner.
-        using var patience = new CancellationTokenSource(WatchSilence, _time);
+        using var patience = new CancellationTokenSource();
+        await using var silence = _time.CreateTimer(_ => patience.Cancel(), null, WatchSilence, Timeout.InfiniteTimeSpan);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         using var answer = await _connection.SendAsync(HttpMethod.Get, path, null, request, Deadline, cancellationToken);
         accepted?.Invoke();
@@ -118,7 +119,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 if (!await lines.MoveNextAsync())
                     yield break;
-                patience.CancelAfter(WatchSilence);
+                silence.Change(WatchSilence, Timeout.InfiniteTimeSpan);
                 e = JsonSerializer.Deserialize(lines.Current, KubernetesJson.Default.WatchLine)!.Read(kind, request);
             }
             catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

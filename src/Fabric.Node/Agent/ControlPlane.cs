@@ -134,7 +134,8 @@ internal static class ControlPlane
         })
         .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
         .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>()
-        .AddSingleton<SolicitNeighbors>(s => s.GetRequiredService<IKernel>().SolicitNeighborsAsync).AddSingleton<NeighborWarmer>().AddSingleton<NodeReconcilers>()
+        .AddSingleton<SolicitNeighbors>(s => s.GetRequiredService<IKernel>().SolicitNeighborsAsync)
+        .AddSingleton<NeighborWarmer>().AddSingleton<NodeReconcilers>()
         .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkTurns>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 

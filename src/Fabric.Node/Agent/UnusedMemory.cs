@@ -27,7 +27,10 @@ internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
         {
             // An idle agent allocates so little that the collector would not run, and so give nothing back, for hours.
             if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Math.Max(Much, kept / 4))
+            {
                 kept = Collect();
+                await ProcessMemory.ReleaseAsync(time, stoppingToken);
+            }
         }
     }
 

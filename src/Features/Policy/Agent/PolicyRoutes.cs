@@ -50,17 +50,11 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
 
     private async Task PeersAsync(AdminRequest request)
     {
-        var sets = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
-        foreach (var text in request.Query["set"].OfType<string>())
-        {
-            var at = text.LastIndexOf('@');
-            sets[at < 0 ? text : text[..at]] = at < 0 ? null : text[(at + 1)..];
-        }
         try
         {
             var isForAll = request["for"] == "all";
             if (Follower is null || !await loop.RunAsync(() => Follower.Peers.TellAsync(
-                    sets.ToImmutable(), isForAll, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
+                    TakeSets(request), isForAll, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
                 throw new AdminException(503, "this agent does not know the peers of policies; ask the one with the singletons");
         }
         catch (FormatException e)
@@ -76,6 +70,19 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
         }
+    }
+
+    /// <summary>Removes the query, which would stay in memory as long as the response lasts. A leader serves 100,000 sets and more.</summary>
+    private static ImmutableSortedDictionary<string, string?> TakeSets(AdminRequest request)
+    {
+        var sets = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
+        foreach (var text in request.Query["set"].OfType<string>())
+        {
+            var at = text.LastIndexOf('@');
+            sets[at < 0 ? text : text[..at]] = at < 0 ? null : text[(at + 1)..];
+        }
+        request.Context.Request.Query = QueryCollection.Empty;
+        return sets.ToImmutable();
     }
 
     private async Task ConnectionsAsync(AdminRequest request)

@@ -36,12 +36,17 @@ internal sealed class PeerPublisher(
     /// <summary>Streams the members of the sets until cancelled.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the subscriber has; null: it has none.</param>
     /// <exception cref="FormatException">A name is no selector.</exception>
-    public async Task ServeAsync(
+    public Task ServeAsync(
         ImmutableSortedDictionary<string, string?> sets, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
         var subscriber = new Subscriber();
         var selectors = sets.Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
-        var readers = selectors.Select(s => new Reader(SetOf(s.Selector), subscriber, s.Digest)).ToArray();
+        return StreamAsync(subscriber, [.. selectors.Select(s => new Reader(SetOf(s.Selector), subscriber, s.Digest))], write, cancellationToken);
+    }
+
+    private async Task StreamAsync(
+        Subscriber subscriber, Reader[] readers, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
+    {
         try
         {
             needed([.. readers.Where(r => r.Set.Readers.Add(r) && r.Set.Readers.Count == 1).Select(r => r.Set.Selector)]);
@@ -53,7 +58,7 @@ internal sealed class PeerPublisher(
             while (true)
             {
                 var lines = subscriber.Due.SelectMany(reader => reader.Next()).ToList();
-                subscriber.Due.Clear();
+                subscriber.Due = [];
                 await (lines.Count > 0 ? write(lines) : subscriber.Wake.WaitAsync(cancellationToken));
                 cancellationToken.ThrowIfCancellationRequested();
             }
@@ -129,7 +134,7 @@ internal sealed class PeerPublisher(
     private sealed class Subscriber
     {
         /// <summary>The readers that may have lines to send.</summary>
-        public HashSet<Reader> Due { get; } = [];
+        public HashSet<Reader> Due { get; set; } = [];
 
         public AsyncSignal Wake { get; } = new();
     }
@@ -150,7 +155,8 @@ internal sealed class PeerPublisher(
             if (_step is null)
             {
                 _step = set.History.Last;
-                yield return digest == _step.Digest
+                (var isKnown, digest) = (digest == _step.Digest, null);
+                yield return isKnown
                     ? new PolicyPeersLine(set.Selector.ToString(), false, [], [], null)
                     : new PolicyPeersLine(set.Selector.ToString(), true, [.. _step.Members], [], null);
             }

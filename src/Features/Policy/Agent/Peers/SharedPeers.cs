@@ -105,23 +105,30 @@ internal sealed class SharedPeers : IPeerSets
     {
         _watched.IsWatching = false;
         _watched.Changed = Announce;
-        await TaskGroup.RunAsync(term => [_watched.RunAsync(term), ChooseAsync(term), _publisher.RunAsync(term), _subscription.RunAsync(term)], cancellationToken);
+        await TaskGroup.RunAsync(
+            term => [_watched.RunAsync(term), ChooseAsync(term), _publisher.RunAsync(term), _subscription.RunAsync(term)], cancellationToken);
     }
 
     /// <summary>Streams the members of the sets to another agent while this one can. Call this on the event loop, where lines are also written.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the client has; null: it has none.</param>
     /// <param name="isForAll">Whether only the leader may answer.</param>
     /// <returns>False immediately if this agent can't answer.</returns>
-    public async Task<bool> TellAsync(
+    public Task<bool> TellAsync(
         ImmutableSortedDictionary<string, string?> sets, bool isForAll, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
         if (!CanServe(isForAll))
-            return false;
-        using var stream = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            return Task.FromResult(false);
+        var stream = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        return KeepAsync(stream, isForAll, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
+    }
+
+    /// <summary>A method of its own, so that the request's sets are not held while it runs.</summary>
+    private async Task<bool> KeepAsync(CancellationTokenSource stream, bool isForAll, Task serving, CancellationToken cancellationToken)
+    {
         _streams.Add(stream, isForAll);
         try
         {
-            await _publisher.ServeAsync(sets, write, stream.Token);
+            await serving;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -130,6 +137,7 @@ internal sealed class SharedPeers : IPeerSets
         finally
         {
             _streams.Remove(stream);
+            stream.Dispose();
         }
         return true;
     }
