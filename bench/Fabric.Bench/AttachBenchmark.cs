@@ -13,9 +13,9 @@ internal static class AttachBenchmark
     public static async Task RunAsync(Results results, int[] existing, int rounds)
     {
         using var pods = new PodNamespaces();
-        using var fabric = new FabricNode();
+        using var fabric = new FabricNode(LabDatapath.Default, build: null);
         using var reference = new ReferenceNode();
-        using var raw = await RawNode.StartAsync();
+        using var raw = await RawNode.StartAsync(LabDatapath.Default);
         var start = fabric.StartAgent();
         Results.Progress($"agent ready after {start.TotalMilliseconds:0} ms");
         var there = 0;
@@ -49,7 +49,7 @@ internal static class AttachBenchmark
         Results results, PodNamespaces pods, FabricNode fabric, ReferenceNode reference, RawNode raw, int there, int rounds)
     {
         Samples add = new(), check = new(), del = new(), refAdd = new(), refCheck = new(), refDel = new(), binary = new();
-        Samples netlink = new(), port = new(), flow = new();
+        Samples netlink = new(), port = new(), flow = new(), first = new();
         var profile = new AddProfile();
         for (var round = -3; round < rounds; round++)
         {
@@ -70,8 +70,8 @@ internal static class AttachBenchmark
             pods.GiveBack(mine);
             pods.GiveBack(theirs);
             pods.GiveBack(bare);
-            if (round == -3 && there == 0)
-                results.Add(new ResultRow("first ADD after the agent's start", "ms", added.TotalMilliseconds, null, null, "", null));
+            if (round == -3)
+                first.Add(added);
             // The first rounds of each number warm caches on every side.
             if (round < 0)
                 continue;
@@ -95,8 +95,10 @@ internal static class AttachBenchmark
         floor.Add(netlink.Median + port.Median + flow.Median + binary.Median);
         Results.Progress($"{there} pods, floors in ms: netlink {netlink.Median.TotalMilliseconds:0.00}, port {port.Median.TotalMilliseconds:0.00}, "
             + $"flow {flow.Median.TotalMilliseconds:0.00}, binary {binary.Median.TotalMilliseconds:0.00}");
-        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, there == 0 ? 0.8 : null));
+        results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, there == 0 ? 0.95 : null));
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, there switch { < 100 => 1.2, < 250 => 0.9, _ => 0.8 }));
+        if (there == 0)
+            results.Add(ResultRow.Times("first ADD after the agent's start", first, add, "the median of the later ones", 2));
         await profile.ReportAsync(results, fabric, there);
         results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, null));
         results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, there == 0 ? 0.25 : null));

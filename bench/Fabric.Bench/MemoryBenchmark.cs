@@ -21,7 +21,7 @@ internal static class MemoryBenchmark
         fabric.StartAgent();
         Row("agent resident memory, empty node, at its start");
         await Task.Delay(Settled);
-        Row($"  {Settled.TotalSeconds} s later", goal: 100);
+        Row($"  {Settled.TotalSeconds} s later", goal: 90);
         // An agent takes peers for dead that it has not heard of for some seconds, and these have no agents.
         fabric.KillAgent();
         fabric.StartAgent();
@@ -38,7 +38,7 @@ internal static class MemoryBenchmark
         Row($"  with {Peers:n0} peers");
         for (var i = 0; i < Pods; i++)
             fabric.Cni.Add($"pod{i}", pods.Take());
-        Row($"  with {Peers:n0} peers and {Pods} pods", goal: 180);
+        Row($"  with {Peers:n0} peers and {Pods} pods", goal: 160);
         results.Add(new ResultRow("  the most that it ever was", "MiB", fabric.Agent.PeakResidentBytes / Mebi, null, null, "", null));
 
         void Row(string measure, double? goal = null) =>

@@ -49,9 +49,9 @@ internal sealed class RawNode : IDisposable
 
     public static string BridgeName => Bridge;
 
-    public static async Task<RawNode> StartAsync()
+    public static async Task<RawNode> StartAsync(LabDatapath? datapath = null)
     {
-        var ovs = ScratchOvs.Start(datapath: LabDatapath.Userspace);
+        var ovs = ScratchOvs.Start(datapath: datapath ?? LabDatapath.Userspace);
         ovs.AddBridge(Bridge);
         var database = await OpenVSwitchDatabase.ConnectAsync(ovs.Endpoint, TimeProvider.System);
         var bridge = await OpenFlowConnection.ConnectAsync("unix:" + ovs.ManagementSocket(Bridge), TimeProvider.System);

@@ -30,6 +30,7 @@ internal sealed partial class LargeCluster : IAsyncDisposable
         (Layout, Leader) = (layout, new FabricNode());
         (Member, Client) = (Leader.AddPeer(), Leader.AddPeer());
         Server = LabKubernetes.Start(ApiAddress);
+        Server.StartWithin = TimeSpan.FromMinutes(5);
         Audit = new AuditLog(Server);
         Leader.Underlay.ConnectOutside(StandInAddress);
         Leader.Underlay.Namespace.Ip("address", "add", $"{ApiAddress}/24", "dev", LabUnderlay.Device);
@@ -68,6 +69,11 @@ internal sealed partial class LargeCluster : IAsyncDisposable
     /// <summary>Its TCP connections with other agents.</summary>
     public static int ConnectionsOf(FabricNode node) => node.Node.Namespace.Run("ss", "-Htn", "state", "established").Split('\n')
         .Count(line => line.Length > 0 && !line.Contains(ApiAddress, StringComparison.Ordinal));
+
+    /// <summary>Open vSwitch's counters of dropped packets, and those of its packet sockets.</summary>
+    public static string DropsOf(FabricNode node) => string.Join(", ",
+        DropCounter().Matches(node.Node.Ovs.Appctl("coverage/show") + node.Node.Namespace.Run("ss", "-0m"))
+            .Select(m => $"{m.Groups["name"]} {m.Groups["count"]}"));
 
     public string NameOf(FabricNode node) => _names[node];
 
@@ -135,6 +141,9 @@ internal sealed partial class LargeCluster : IAsyncDisposable
 
     [GeneratedRegex(@"flow_count=(\d+)")]
     private static partial Regex FlowCount();
+
+    [GeneratedRegex(@"(?<name>\w*drop\w*) .*total: (?<count>\d+)|(?<name>skmem).*,d(?<count>[1-9]\d*)")]
+    private static partial Regex DropCounter();
 
     [GeneratedRegex(@"inet ([\d.]+)")]
     private static partial Regex PodAddress();

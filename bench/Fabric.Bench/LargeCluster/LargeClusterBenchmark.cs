@@ -132,7 +132,10 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
         await Waiting.UntilAsync(() => cluster.StandIns.AreServed, "all subscriptions are served again");
         await AllowAsync(traffic);
         await DenyAsync(traffic);
-        Add($"{what}: allowed packets lost", "", await traffic.CountLostAsync(Allowed) - lost, 0);
+        lost = await traffic.CountLostAsync(Allowed) - lost;
+        Add($"{what}: allowed packets lost", "", lost, 0);
+        if (lost > 0)
+            Array.ForEach([cluster.Leader, cluster.Client], node => Results.Progress($"  {cluster.NameOf(node)} has dropped: {LargeCluster.DropsOf(node)}"));
         Add("  denied packets that passed", "", traffic.ReceivedFrom(Denied) - passed, 0);
         Add("  lists of all pods by the client", "", cluster.Audit.ListsOfAllPods(cluster.NameOf(cluster.Client), since), 0);
         Add("  by the leader and its successor", "", Agents.SkipLast(1).Sum(agent => cluster.Audit.ListsOfAllPods(cluster.NameOf(agent.Node), since)));

@@ -13,7 +13,7 @@ namespace Fabric.Bench;
 /// <summary>The nodes of a large cluster that have no real agent.</summary>
 /// <remarks>
 /// Each renews its node's lease, and 93 renew a member slot. Two cores can't run an actor system for each. So five are control members, and as many are clients
-/// as one member has. These clients subscribe to the real member for themselves. They also report to the leader and subscribe there in place of all other members.
+/// as one member has. These clients subscribe to the real member for themselves. They also report and subscribe to the leader for all other members.
 /// </remarks>
 internal sealed class StandIns(ClusterLayout layout, IPAddress address, ClusterStoreUri.Kubernetes store, ImmutableDictionary<string, Address> realMembers)
     : IAsyncDisposable

@@ -4,7 +4,7 @@ using Fabric.Lab;
 
 namespace Fabric.Bench;
 
-/// <summary>An object as kube-apiserver has stored it in etcd, from which many more are made. Creating 150,000 pods through the API would take ten minutes.</summary>
+/// <summary>An object as kube-apiserver stored it in etcd, to be copied there. Creating 150,000 pods through the API would take ten minutes.</summary>
 /// <remarks>Placeholders are replaced by text of the same length, so the protobuf encoding stays valid.</remarks>
 internal sealed class StoredTemplate
 {
