@@ -44,14 +44,9 @@ internal sealed class StandInAgent : IAsyncDisposable
         var system = Cluster.Status.System as ExtendedActorSystem;
         await _stop.CancelAsync();
         system?.Abort();
-        try
-        {
-            await Task.WhenAll(_running);
-        }
-        catch (OperationCanceledException)
-        {
-            // The work was cancelled above.
-        }
+        await Task.WhenAll(_running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var failed in _running.Where(task => task.IsFaulted))
+            Results.Progress($"  a stand-in has failed: {failed.Exception!.InnerException}");
         await Store.DisposeAsync();
         _api.Dispose();
         _stop.Dispose();

@@ -27,13 +27,12 @@ public static class RemoteAnswer
             {
                 part = await answers.Ask<QuestionMessage.Part>(wanted, PartWithin, cancellationToken);
             }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested && wanted is QuestionMessage.Next next)
+            catch (Exception e) when (e is AskTimeoutException or OperationCanceledException)
             {
-                answers.Tell(new QuestionMessage.Enough(next.Answer));
-                throw;
-            }
-            catch (Exception e) when (e is AskTimeoutException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
-            {
+                if (wanted is QuestionMessage.Next next)
+                    answers.Tell(new QuestionMessage.Enough(next.Answer));
+                // A timeout and a cancellation may coincide, and callers expect only these two exceptions.
+                cancellationToken.ThrowIfCancellationRequested();
                 throw new IOException($"the agent at {agent.Host}:{agent.Port} did not answer within {PartWithin.TotalSeconds:0} s", e);
             }
             wanted = new QuestionMessage.Next(part.Answer);
