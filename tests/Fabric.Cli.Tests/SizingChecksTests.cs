@@ -8,8 +8,8 @@ namespace Fabric.Cli.Tests;
 public sealed class SizingChecksTests
 {
     [Theory]
-    [InlineData(500, """{"requests": {"cpu": "100m", "memory": "250Mi"}}""", null)]
-    [InlineData(501, """{"requests": {"cpu": "100m", "memory": "250Mi"}}""", "set agent.resources.requests to cpu: 200m and memory: 400Mi")]
+    [InlineData(300, """{"requests": {"cpu": "100m", "memory": "250Mi"}}""", null)]
+    [InlineData(301, """{"requests": {"cpu": "100m", "memory": "250Mi"}}""", "set agent.resources.requests to cpu: 200m and memory: 400Mi")]
     [InlineData(5000, """{"requests": {"cpu": 0.5, "memory": "1G"}, "limits": {"memory": "2Gi"}}""", null)]
     [InlineData(5000, """{"requests": {"cpu": 1, "memory": "1Gi"}, "limits": {"memory": "1Gi"}}""", "remove agent.resources.limits.memory")]
     [InlineData(3, "{}", "set agent.resources.requests to cpu: 100m and memory: 250Mi")]

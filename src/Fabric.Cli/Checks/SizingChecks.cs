@@ -15,7 +15,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
     private const int FurtherNeighbors = 512;
 
     /// <summary>The first row is the chart's default.</summary>
-    public static ImmutableArray<AgentSize> Sizes { get; } = [new(500, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
+    public static ImmutableArray<AgentSize> Sizes { get; } = [new(300, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
 
     /// <summary>The leader's peak, as a multiple of its request.</summary>
     public static int LimitFactor => 2;
