@@ -4,7 +4,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/reference/large-clusters.md). What fits is not reported.</summary>
+/// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/reference/large-clusters.md).</summary>
+/// <remarks>What fits is not reported.</remarks>
 /// <param name="all">All nodes of the cluster, also those that are not checked.</param>
 internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
 {
