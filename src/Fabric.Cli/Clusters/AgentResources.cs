@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using k8s.Models;
+using Fabric.Kubernetes;
 
 namespace Fabric.Cli;
 
@@ -12,15 +12,6 @@ internal sealed record AgentResources(decimal Cpu, decimal MemoryBytes, decimal?
         Quantity(resources?["requests"]?["cpu"]) ?? Cpu, Quantity(resources?["requests"]?["memory"]) ?? MemoryBytes,
         Quantity(resources?["limits"]?["memory"]) ?? MemoryLimitBytes);
 
-    private static decimal? Quantity(JsonNode? value)
-    {
-        try
-        {
-            return value is null ? null : new ResourceQuantity(value.ToString()).ToDecimal();
-        }
-        catch (Exception e) when (e is ArgumentException or FormatException or OverflowException)
-        {
-            throw new FormatException($"'{value}' in the agent's resources is no quantity such as 100m or 250Mi", e);
-        }
-    }
+    private static decimal? Quantity(JsonNode? value) => value is null ? null
+        : ResourceQuantity.Parse(value.ToString()) ?? throw new FormatException($"'{value}' in the agent's resources is no quantity such as 100m or 250Mi");
 }
