@@ -24,7 +24,7 @@ public sealed class NodeTopologyTests
         await SaveSnapshotsAsync(story, snapshotEvery);
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
 
-        await AssertAgreesAsync(history, await NodeTopology.ReadAsync(history, new SharedTunnels(), null, s_none));
+        await AssertAgreesAsync(history, await NodeTopology.ReadAsync(history, new SharedDecoder(), null, s_none));
     }
 
     [Theory]
@@ -32,7 +32,7 @@ public sealed class NodeTopologyTests
     [InlineData(23)]
     public async Task An_index_with_filled_caches_is_extended_when_the_journal_grows(int snapshotEvery)
     {
-        var tunnels = new SharedTunnels();
+        var tunnels = new SharedDecoder();
         await using var story = await Story.TellAsync();
         await using var shorter = await NodeHistory.OpenAsync(story.Path, s_none);
         var earlier = await NodeTopology.ReadAsync(shorter, tunnels, null, s_none);
@@ -67,7 +67,7 @@ public sealed class NodeTopologyTests
             }
             await using var history = await NodeHistory.OpenAsync(journal.Path, s_none);
 
-            await AssertAgreesAsync(history, await NodeTopology.ReadAsync(history, new SharedTunnels(), null, s_none));
+            await AssertAgreesAsync(history, await NodeTopology.ReadAsync(history, new SharedDecoder(), null, s_none));
         }
     }
 
@@ -76,7 +76,7 @@ public sealed class NodeTopologyTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         await using var whole = await NodeHistory.OpenAsync(sample.Path, s_none);
-        var scannedBefore = await NodeTopology.ReadAsync(whole, new SharedTunnels(), null, s_none);
+        var scannedBefore = await NodeTopology.ReadAsync(whole, new SharedDecoder(), null, s_none);
         var last = sample.Node.State.Ordering;
         await sample.Journal.SaveSnapshotAsync(NodeStateSnapshot.Of(sample.Node.State), s_none);
         foreach (var stream in new[] { NodeLife.Id(new NodeName("node-a")), Port.Id(SampleNode.Web) })
@@ -86,7 +86,7 @@ public sealed class NodeTopologyTests
         }
         await sample.Journal.CompactAsync(new Retention(TimeSpan.Zero, 0), last, null, SampleNode.Start.AddDays(1), s_none);
         await using var compacted = await NodeHistory.OpenAsync(sample.Path, s_none);
-        var scannedAfter = await NodeTopology.ReadAsync(compacted, new SharedTunnels(), null, s_none);
+        var scannedAfter = await NodeTopology.ReadAsync(compacted, new SharedDecoder(), null, s_none);
 
         Assert.Null(await scannedBefore.AtAsync(last - 3, s_none));
         Assert.Null(await scannedAfter.AtAsync(last - 3, s_none));

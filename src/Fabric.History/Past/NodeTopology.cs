@@ -12,12 +12,12 @@ namespace Fabric.History;
 public sealed class NodeTopology
 {
     private readonly NodeHistory _history;
-    private readonly SharedTunnels _tunnels;
+    private readonly SharedDecoder _decoder;
     private readonly ImmutableArray<SnapshotInterval> _intervals;
 
-    private NodeTopology(NodeHistory history, SharedTunnels tunnels, ImmutableArray<SnapshotInterval> intervals)
+    private NodeTopology(NodeHistory history, SharedDecoder decoder, ImmutableArray<SnapshotInterval> intervals)
     {
-        (_history, _tunnels, _intervals) = (history, tunnels, intervals);
+        (_history, _decoder, _intervals) = (history, decoder, intervals);
         Seconds = [.. intervals.SelectMany(interval => interval.Seconds).OrderBy(second => second.End)];
     }
 
@@ -27,7 +27,7 @@ public sealed class NodeTopology
     /// <summary>Indexes a journal in one pass over its events' headers.</summary>
     /// <param name="earlier">The same node when its journal was shorter. Only the events since its last snapshot are scanned again.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public static async Task<NodeTopology> ReadAsync(NodeHistory history, SharedTunnels tunnels, NodeTopology? earlier, CancellationToken cancellationToken)
+    public static async Task<NodeTopology> ReadAsync(NodeHistory history, SharedDecoder decoder, NodeTopology? earlier, CancellationToken cancellationToken)
     {
         var (last, shorter) = (history.Horizon.LastOrdering, earlier?._intervals[^1]);
         var intervals = earlier?._intervals[..^1].ToList() ?? [];
@@ -36,7 +36,7 @@ public sealed class NodeTopology
             next = await history.FindSnapshotAsync(start + 1, cancellationToken) is { } snapshot && snapshot <= last ? snapshot : null;
             intervals.Add(await SnapshotInterval.ScanAsync(history, start, next ?? last, shorter, cancellationToken));
         }
-        return new NodeTopology(history, tunnels, [.. intervals]);
+        return new NodeTopology(history, decoder, [.. intervals]);
     }
 
     /// <param name="through">The last event that counts.</param>
@@ -44,7 +44,7 @@ public sealed class NodeTopology
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<NodeState?> AtAsync(long through, CancellationToken cancellationToken) =>
         _intervals.Last(interval => interval.Start <= through) is var found && found.Start >= _history.Horizon.DroppedThrough
-            ? await found.AtAsync(_history, _tunnels, through, cancellationToken)
+            ? await found.AtAsync(_history, _decoder, through, cancellationToken)
             : null;
 }
 

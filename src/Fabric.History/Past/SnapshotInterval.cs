@@ -51,7 +51,7 @@ internal sealed class SnapshotInterval
     }
 
     /// <returns>Null if the journal has dropped an event since it was scanned.</returns>
-    public async Task<NodeState?> AtAsync(NodeHistory history, SharedTunnels decoder, long through, CancellationToken cancellationToken)
+    public async Task<NodeState?> AtAsync(NodeHistory history, SharedDecoder decoder, long through, CancellationToken cancellationToken)
     {
         var existing = _attachments.Where(a => a.Events[0] <= through && through < a.DetachedAt)
             .Select(a => (Attachment: a, Count: CountThrough(a.Events, through), a.Cached)).ToArray();
@@ -96,7 +96,7 @@ internal sealed class SnapshotInterval
             (existing.GetValueOrDefault(header.Stream)?.Events ?? _others).Add(header.Ordering);
     }
 
-    private async Task<NodeState?> OthersAsync(NodeHistory history, SharedTunnels decoder, int count, CancellationToken cancellationToken)
+    private async Task<NodeState?> OthersAsync(NodeHistory history, SharedDecoder decoder, int count, CancellationToken cancellationToken)
     {
         _checkpoints[0] ??= await SnapshotAsync(history, cancellationToken);
         var checkpoint = Array.FindLastIndex(_checkpoints, count / CheckpointEvery, known => known is not null);
@@ -125,7 +125,7 @@ internal sealed class SnapshotInterval
         return state?.Ordering == Start ? state with { Flows = NodeState.Initial.Flows } : null;
     }
 
-    private static FoldedPort Fold(ReadOnlySpan<EventEnvelope> events, SharedTunnels decoder)
+    private static FoldedPort Fold(ReadOnlySpan<EventEnvelope> events, SharedDecoder decoder)
     {
         var port = PortState.Absent;
         foreach (var e in events)

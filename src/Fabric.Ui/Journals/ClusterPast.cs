@@ -13,7 +13,7 @@ internal sealed class ClusterPast(JournalSource journals)
     /// <summary>Reading hundreds of journals at once would take no less time, and keep the first picture waiting.</summary>
     private readonly SemaphoreSlim _readers = new(Environment.ProcessorCount);
 
-    private readonly SharedTunnels _tunnels = new();
+    private readonly SharedDecoder _decoder = new();
     private ImmutableArray<NodePast> _nodes = [];
     private ImmutableArray<NodeJournal> _of = [];
 
@@ -33,7 +33,7 @@ internal sealed class ClusterPast(JournalSource journals)
             var now = journals.Nodes;
             var known = _nodes.ToDictionary(n => n.Node);
             _nodes = [.. await Task.WhenAll(now.Select(j => known.GetValueOrDefault(j.Node) is { } old && old.Journal == j ? Task.FromResult(old)
-                : InTurnAsync(() => NodePast.ReadAsync(j, _tunnels, known.GetValueOrDefault(j.Node), cancellationToken), cancellationToken)))];
+                : InTurnAsync(() => NodePast.ReadAsync(j, _decoder, known.GetValueOrDefault(j.Node), cancellationToken), cancellationToken)))];
             _of = now;
             return _nodes;
         }

@@ -30,11 +30,11 @@ internal sealed class NodePast(NodeJournal journal, NodeTopology? places)
     public string? Fault { get; private set; }
 
     /// <param name="earlier">The same node when its journal was shorter.</param>
-    public static async Task<NodePast> ReadAsync(NodeJournal journal, SharedTunnels tunnels, NodePast? earlier, CancellationToken cancellationToken)
+    public static async Task<NodePast> ReadAsync(NodeJournal journal, SharedDecoder decoder, NodePast? earlier, CancellationToken cancellationToken)
     {
         try
         {
-            return new NodePast(journal, await NodeTopology.ReadAsync(journal.History, tunnels, earlier?.Places, cancellationToken));
+            return new NodePast(journal, await NodeTopology.ReadAsync(journal.History, decoder, earlier?.Places, cancellationToken));
         }
         catch (JournalException e)
         {

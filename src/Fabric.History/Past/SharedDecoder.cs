@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.History;
+
+/// <summary>Decodes only once what every node's journal repeats: tunnels, and copies of cluster events.</summary>
+/// <remarks>Their number grows with the square of the nodes. Any thread.</remarks>
+public sealed class SharedDecoder
+{
+    /// <summary>A few tens of MB. When it is reached, the cache begins anew.</summary>
+    private const int MaxEvents = 50_000;
+
+    private readonly ConcurrentDictionary<Stored, IEvent?> _decoded = [];
+    private int _count;
+
+    /// <summary>Decodes any event of a node.</summary>
+    /// <returns>Null if this version does not know the event.</returns>
+    internal IEvent? Decode(EventEnvelope e)
+    {
+        var stored = new Stored(e.Manifest, e.Payload);
+        if (!e.Manifest.StartsWith("tunnel-opened/", StringComparison.Ordinal) && !e.Manifest.StartsWith("cluster-event-observed/", StringComparison.Ordinal))
+            return Read(stored);
+        if (_decoded.TryGetValue(stored, out var known))
+            return known;
+        if (Interlocked.Increment(ref _count) % MaxEvents == 0)
+            _decoded.Clear();
+        return _decoded.GetOrAdd(stored, Read);
+    }
+
+    private static IEvent? Read(Stored e) => NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var known) ? known : null;
+
+    private sealed record Stored(string Manifest, ReadOnlyMemory<byte> Payload)
+    {
+        public bool Equals(Stored? other) => Manifest == other?.Manifest && Payload.Span.SequenceEqual(other.Payload.Span);
+
+        public override int GetHashCode()
+        {
+            var hash = new HashCode();
+            hash.AddBytes(Payload.Span);
+            return hash.ToHashCode();
+        }
+    }
+}
