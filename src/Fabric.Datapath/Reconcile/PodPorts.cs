@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -8,19 +9,27 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>Adds and removes pods' ports for the <see cref="Reconciler"/>. Adding runs beside its passes.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="wanted">Gives the newest desired state.</param>
-internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
+internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider time)
 {
+    /// <summary>The longest that a transaction waits for the links of other pods that are being attached.</summary>
+    private static readonly TimeSpan MaxWaitForLinks = TimeSpan.FromMilliseconds(100);
+
+    private readonly AsyncSignal _linksChanged = new();
     private readonly HashSet<InterfaceName> _links = [];
     private readonly Dictionary<InterfaceName, string> _refused = [];
 
     /// <summary>The Interface UUIDs of ports that were removed for a wrong OpenFlow number. Each link gets one more try.</summary>
     private readonly Dictionary<InterfaceName, string> _misnumbered = [];
 
+    /// <summary>Links that a transaction has waited for in vain. No further one does.</summary>
+    private HashSet<InterfaceName> _late = [];
+
     private Task _adding = Task.CompletedTask;
 
     public void LinkAppeared(InterfaceName name)
     {
         _links.Add(name);
+        _linksChanged.Set();
         _refused.Remove(name);
         _misnumbered.Remove(name);
     }
@@ -88,21 +97,40 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted)
     {
         var asked = new HashSet<InterfaceName>();
         // Links that appear while a transaction is under way go into the next one together.
-        while (Missing(wanted(), asked) is { Length: > 0 } missing)
+        while (Missing(wanted(), asked).Any())
         {
+            await WaitForOtherLinksAsync(cancellationToken);
+            var state = wanted();
+            ImmutableArray<WantedPort> missing = [.. Missing(state, asked).Select(p => new WantedPort(
+                p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod, PortRecord.Of(p, state).Encode()))];
+            if (missing.IsEmpty)
+                return;
             asked.UnionWith(missing.Select(p => p.Name));
             foreach (var (name, reason) in await ovs.AddPortsAsync(missing, cancellationToken))
                 _refused[name] = reason;
         }
     }
 
-    private ImmutableArray<WantedPort> Missing(NodeState state, HashSet<InterfaceName> asked) =>
-        [.. state.Ports.Values
-            .Where(p => p.IsWanted && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
-                && !ovs.Ports.ContainsKey(p.Request.HostInterface) && !asked.Contains(p.Request.HostInterface)
-                && !_refused.ContainsKey(p.Request.HostInterface))
-            .Select(p => new WantedPort(p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod,
-                PortRecord.Of(p, state).Encode()))];
+    /// <summary>Open vSwitch visits all its ports for each transaction, so a burst of pods is attached sooner with a few large ones.</summary>
+    private async Task WaitForOtherLinksAsync(CancellationToken cancellationToken)
+    {
+        var began = time.GetTimestamp();
+        while (!_late.IsSupersetOf(LinksUnderWay()))
+        {
+            if (MaxWaitForLinks - time.GetElapsedTime(began) is { Ticks: > 0 } left)
+                await _linksChanged.WaitAsync(left, time, cancellationToken);
+            else
+                _late = [.. LinksUnderWay()];
+        }
+    }
+
+    private IEnumerable<InterfaceName> LinksUnderWay() => wanted().Ports.Values
+        .Where(p => p is { Stage: PortStage.Plumbing, OfPort: not null }).Select(p => p.Request!.HostInterface).Where(name => !_links.Contains(name));
+
+    private IEnumerable<PortState> Missing(NodeState state, HashSet<InterfaceName> asked) => state.Ports.Values
+        .Where(p => p.IsWanted && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
+            && !ovs.Ports.ContainsKey(p.Request.HostInterface) && !asked.Contains(p.Request.HostInterface)
+            && !_refused.ContainsKey(p.Request.HostInterface));
 
     private static bool IsMisnumbered(SwitchPort port, NodeState state) =>
         port is { Attachment: { } attachment, OfPort: { } given }

@@ -50,7 +50,7 @@ public sealed class Reconciler
         _lostAt = time.GetTimestamp();
         _waiters = new ReconcileWaiters(fold, ovs, this);
         _patience = new OvsOutageTimeout(time, Loop);
-        _ports = new PodPorts(ovs, Wanted);
+        _ports = new PodPorts(ovs, Wanted, time);
         _connections = new ConnectionCleanup(ovs, plan, OnFlushed);
         _log = new ReconcileLog(fold, host, _detachedEarly, time, observer);
         _flows = new FlowProgrammer(ovs, fold, plan, new ProgrammedGroups(plan, _connections, AuditNow), _log, time, observer);

@@ -17,6 +17,9 @@ internal sealed class KernelState(SimulationRun run)
     /// <summary>Told of every link that came or went.</summary>
     public Action? LinksChanged { get; set; }
 
+    /// <summary>How much longer than usual it takes to create an attachment's link.</summary>
+    public Func<AttachmentId, TimeSpan>? LinkDelay { get; set; }
+
     /// <summary>Told when somebody has changed a host's end; the agent that runs sets it.</summary>
     public Action? Watched { get; set; }
 

@@ -27,12 +27,18 @@ internal sealed class TestNode
     public void Refuse(PersistenceId owner) => Machine.Switch.Refuses = flow =>
         flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.CauseSet == CauseSet.Of(owner).Id;
 
+    public Task<bool> StartAdd(AttachmentId attachment)
+    {
+        var isAdded = new TaskCompletionSource<bool>();
+        _ = Run.Loop.Run(async () => isAdded.SetResult(await _runtime.AddAsync(attachment)));
+        return isAdded.Task;
+    }
+
     public bool Add(AttachmentId attachment)
     {
-        bool? isAdded = null;
-        _ = Run.Loop.Run(async () => isAdded = await _runtime.AddAsync(attachment));
-        Until(() => isAdded is not null, "ADD is answered");
-        return isAdded!.Value;
+        var isAdded = StartAdd(attachment);
+        Until(() => isAdded.IsCompleted, "ADD is answered");
+        return isAdded.Result;
     }
 
     public void Attach(AttachmentId attachment) => Run.Check(Add(attachment), $"{attachment} is attached");
