@@ -37,6 +37,9 @@ internal sealed class AgentProcess : IDisposable
     /// <summary>VmRSS (proc(5)), in bytes.</summary>
     public long ResidentBytes => FieldOf("VmRSS:") * 1024;
 
+    /// <summary>The part of <see cref="ResidentBytes"/> that the kernel can't drop.</summary>
+    public long AnonymousBytes => FieldOf("RssAnon:") * 1024;
+
     /// <summary>VmHWM: the most it ever was.</summary>
     public long PeakResidentBytes => FieldOf("VmHWM:") * 1024;
 

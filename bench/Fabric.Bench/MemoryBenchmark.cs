@@ -25,6 +25,7 @@ internal static class MemoryBenchmark
         // An agent takes peers for dead that it has not heard of for some seconds, and these have no agents.
         fabric.KillAgent();
         fabric.StartAgent();
+        var settled = Task.Delay(Settled);
         await new MadeUpPeers(Peers).WriteAsync(fabric.ClusterFile, generation: 0);
         var waited = TimeProvider.System.GetTimestamp();
         while (PeersOf(fabric) is var there && there < Peers)
@@ -38,7 +39,9 @@ internal static class MemoryBenchmark
         Row($"  with {Peers:n0} peers");
         for (var i = 0; i < Pods; i++)
             fabric.Cni.Add($"pod{i}", pods.Take());
+        await settled;
         Row($"  with {Peers:n0} peers and {Pods} pods", goal: 160);
+        results.Add(new ResultRow("    not in mapped files", "MiB", fabric.Agent.AnonymousBytes / Mebi, null, null, "", null));
         results.Add(new ResultRow("  the most that it ever was", "MiB", fabric.Agent.PeakResidentBytes / Mebi, null, null, "", null));
 
         void Row(string measure, double? goal = null) =>
