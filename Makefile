@@ -28,8 +28,8 @@ endif
 BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui
 
 # A project's sources, and its folders: a folder's time changes when a file in it is added or deleted.
-sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.props' -o -name '*.txt' -o -name '*.mibc' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
-COMMON := global.json Directory.Build.props Directory.Build.targets Directory.Packages.props
+sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.props' -o -name '*.txt' -o -name '*.mibc' -o -name '*.xml' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
+COMMON := global.json Directory.Build.props Directory.Build.targets Directory.Packages.props src/Native.props
 # The programs name their commit. This file changes when that does.
 COMMIT := out/.commit
 SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric.Cluster src/Fabric.Entities src/Fabric.History src/Fabric.Ovs src/Fabric.Linux \
@@ -38,6 +38,9 @@ SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric
 # package bring along, and where there is none on the machine's.
 PUBLISH := -c Release -v q --nologo $(TARGET) --self-contained false -p:PublishDocumentationFiles=false \
   -p:AppHostRelativeDotNet=dotnet '-p:AppHostDotNetSearch="AppRelative;EnvironmentVariable;Global"'
+# The agent is native code, which takes minutes to compile. NATIVE=0 builds it sooner, for the .NET runtime, on which it is slower and larger.
+export NATIVE ?= $(if $(FEATURE),0,1)
+AGENT := $(if $(filter 0,$(NATIVE)),$(PUBLISH) -p:NativeAgent=false,-c Release -v q --nologo $(TARGET))
 
 .PHONY: help
 help: ## This list
@@ -54,12 +57,15 @@ node-deps:
 	@scripts/install-dependencies.sh build $(NODE_PACKAGES)
 
 .PHONY: build
-build: ## Build out/fabric-cni (static), out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: the same in out/arm64)
+build: ## Build out/fabric-cni, out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: in out/arm64; NATIVE=0: a slower agent, sooner)
 	@$(if $(filter arm64,$(ARCH)),scripts/install-dependencies.sh arm64)
 	@$(MAKE) --no-print-directory -s $(BINARIES)
 
 out/.commit: FORCE
 	@mkdir -p $(@D); commit=$$(git rev-parse HEAD 2>/dev/null); [ -e $@ ] && [ "$$(cat $@)" = "$$commit" ] || echo "$$commit" >$@
+
+$(OUT)/.native: FORCE
+	@mkdir -p $(@D); [ -e $@ ] && [ "$$(cat $@)" = "$(NATIVE)" ] || echo "$(NATIVE)" >$@
 
 .PHONY: FORCE
 FORCE:
@@ -72,8 +78,9 @@ $(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON) 
 	@$(STEP) 'building $@ (native, static)' dotnet publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
 	@install -m 755 $(OUT)/.fabric-cni/fabric-cni $@
 
-$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Agent src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) Makefile
-	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(PUBLISH) -o $(OUT)/.fabric-node
+$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Agent src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) $(OUT)/.native Makefile
+	@scripts/install-dependencies.sh build
+	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(AGENT) -o $(OUT)/.fabric-node
 	@install -m 755 $(OUT)/.fabric-node/fabric-node $@
 
 $(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
@@ -123,7 +130,7 @@ picture: ## Update the README's screenshot of the web UI, from the journals of a
 	@install -m 644 TestResults/pictures/page.png docs/page.png
 
 .PHONY: profile
-profile: node-deps build ## Record what the programs compile while they run, for later builds to do it ahead
+profile: node-deps build ## Record what the command and the web UI compile while they run, for later builds to do it ahead
 	@$(MAKE) --no-print-directory -s node-deps K8S=1 $(DEMO)
 	@scripts/profile.sh
 

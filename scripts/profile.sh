@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records which generic code of .NET the agent, the command and the web UI compile while they run, for the next build to do that ahead.
+# Records which generic code of .NET the command and the web UI compile while they run, for the next build to do that ahead.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/step.sh
@@ -9,20 +9,8 @@ trap 'rm -rf "$logs"; step "removing the demo" dotnet "$demo" --down' EXIT
 
 record() {
   # What is compiled ahead already would be missing in the record, so the runtime is to pass over it.
-  env DOTNET_ReadyToRunExcludeList="fabric;fabric-node;fabric-ui;$(git ls-files 'src/*.csproj' | xargs basename -s .csproj | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
+  env DOTNET_ReadyToRunExcludeList="fabric;fabric-ui;$(git ls-files 'src/*.csproj' | xargs basename -s .csproj | paste -sd ';')" DOTNET_PerfMapEnabled=3 DOTNET_PerfMapJitDumpPath="$logs" \
     DOTNET_JitStdOutFile="$logs/jit.txt" DOTNET_JitDisasmSummary=1 LD_PRELOAD="$logs/keep-log-open.so" "$@"
-}
-
-# An agent that starts again reads snapshots.
-start_again() {
-  local node pid command
-  for node in /tmp/fab-demo/node-*; do
-    pid=$(cat "$node/state/lock")
-    mapfile -d '' command <"/proc/$pid/cmdline"
-    kill "$pid"
-    while kill -0 "$pid" 2>/dev/null; do sleep 0.1; done
-    record timeout 15 ip netns exec "fab-demo-${node##*-}" "${command[@]}" || [ $? -eq 124 ]
-  done
 }
 
 write() {
@@ -32,12 +20,10 @@ write() {
 gcc -shared -fPIC -Wall -Werror -o "$logs/keep-log-open.so" bench/Fabric.Profile/keep-log-open.c
 step 'recording the demo on Kubernetes' record dotnet "$demo" --kubernetes
 step 'recording the demo' record dotnet "$demo" --keep
-step 'recording agents that start again' start_again
 step 'building the profile writer' dotnet build bench/Fabric.Profile -c Release -v q --nologo
-write Fabric.Node fabric-node
 write Fabric.Cli fabric
 
-# All processes write into one list, and the agent needs nothing of the web UI's.
+# All processes write into one list, and the command needs nothing of the web UI's.
 rm "$logs/jit.txt"
 step 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
 step 'recording the web UI' record dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll page --rounds 1

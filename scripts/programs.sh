@@ -26,9 +26,9 @@ install_own_runtime() {
   done
 }
 
-# The SDK has the runtime of its own machine only. That of another one is in the NuGet packages that the agent was compiled against.
+# The SDK has the runtime of its own machine only. That of another one is in the NuGet packages that the web UI was compiled against.
 install_other_runtime() {
-  local assets=$out/.build/obj/Fabric.Node/project.assets.json packages name pack folder
+  local assets=$out/.build/obj/Fabric.Ui/project.assets.json packages name pack folder
   packages=$(sed -n '/"packageFolders"/{n;s/^ *"\(.*\)": {}.*/\1/p}' "$assets")
   framework=$(sed -n "/\"Microsoft.AspNetCore.App.Runtime.linux-$architecture\"/{n;s/.*\\[\\([^,]*\\),.*/\\1/p;q}" "$assets")
   for name in Microsoft.NETCore.App Microsoft.AspNetCore.App; do

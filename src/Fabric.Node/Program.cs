@@ -33,7 +33,6 @@ foreach (var spec in NodeOptionSpecs.All)
 }
 root.SetAction(async (parsed, cancellationToken) =>
 {
-    Preloading.Begin();
     var errors = new List<string>();
     var raw = RawOptions.Read(parsed, flags, parsed.GetValue(config), errors, refusesUnknown: true);
     NodeOptions? options;

@@ -83,9 +83,6 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         .. _beside.SelectMany(h => h.Entities()),
     ];
 
-    /// <summary>Does in advance, on any thread, what makes the first host slow to create.</summary>
-    public static void Preload() => LoopActorSystem.Preload();
-
     /// <summary>Registers a kind of entity, and the journal of its streams.</summary>
     /// <param name="shared">Null: nobody else writes these streams.</param>
     public void Register<TState>(IEntity<TState> entity, IJournal journal, SharedStream<TState>? shared = null)

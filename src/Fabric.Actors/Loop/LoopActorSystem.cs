@@ -26,9 +26,6 @@ internal static class LoopActorSystem
     private static (SynchronizationContext Loop, TimeProvider Time, Action<LogEvent> Log) Current => t_surroundings
         ?? throw new InvalidOperationException($"an actor system with this configuration must be created by {nameof(LoopActorSystem)}");
 
-    /// <summary>Reads the configuration, and lets Akka compile the regular expression that parses its durations. Any thread may call it.</summary>
-    public static void Preload() => s_config.GetTimeSpan("akka.actor.creation-timeout");
-
     /// <summary>Must be called on the loop.</summary>
     public static ActorSystem Start(string name, SynchronizationContext loop, TimeProvider time, Action<LogEvent> log)
     {

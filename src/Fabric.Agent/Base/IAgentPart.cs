@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Base;
@@ -21,14 +22,18 @@ public interface IAgentPart
 /// <summary>Registers the parts that the agent runs.</summary>
 public static class AgentPartRegistration
 {
+    /// <summary>Tells the native compiler to keep what reflection needs of a part.</summary>
+    private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors;
+
     /// <summary>Adds a part that can also be resolved by its own type.</summary>
     public static IServiceCollection AddPart<T>(this IServiceCollection services, Func<IServiceProvider, T> make)
         where T : class, IAgentPart => services.AddSingleton(make).AddSingleton<IAgentPart>(s => s.GetRequiredService<T>());
 
     /// <summary>Adds a part that is created from registered services alone.</summary>
-    public static IServiceCollection AddPart<T>(this IServiceCollection services)
+    public static IServiceCollection AddPart<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceCollection services)
         where T : class, IAgentPart => services.AddPart(s => s.Make<T>());
 
     /// <summary>Creates an object from the given arguments. The remaining constructor parameters come from registered services.</summary>
-    public static T Make<T>(this IServiceProvider services, params object[] given) => ActivatorUtilities.CreateInstance<T>(services, given);
+    public static T Make<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceProvider services, params object[] given) =>
+        ActivatorUtilities.CreateInstance<T>(services, given);
 }

@@ -69,7 +69,7 @@ public sealed class MetricsServer(
             using var process = Process.GetCurrentProcess();
             metrics.Set("process_resident_memory_bytes", "Resident memory size in bytes.", process.WorkingSet64);
             metrics.Set("process_start_time_seconds", "Start time of the process since the Unix epoch in seconds.", _startSeconds ??= StartOf(process));
-            metrics.Set("fabric_assemblies", "Loaded .NET assemblies.", AppDomain.CurrentDomain.GetAssemblies().Length);
+            metrics.Set("fabric_assemblies", ".NET assemblies that the agent consists of.", AppDomain.CurrentDomain.GetAssemblies().Length);
             metrics.Counter("fabric_allocated_bytes_total", "Bytes allocated on the managed heap.").IncTo(GC.GetTotalAllocatedBytes());
             metrics.Counter("fabric_netlink_messages_total", "Netlink messages sent, without those of libnftables.").IncTo(NetlinkSocket.SentMessages);
             metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", status?.Readiness.IsReady == true);

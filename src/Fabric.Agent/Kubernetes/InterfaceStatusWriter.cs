@@ -81,7 +81,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
         var list = new JsonArray([.. further.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isFurther: true))]);
         // ONAP's plugin never created the pod's primary interface.
         if (asked.Key == InterfaceAnnotations.NfnKey)
-            list.Add(Entry(first, "*", isFurther: false));
+            list.Add((JsonNode)Entry(first, "*", isFurther: false));
         return list.ToJsonString();
     }
 

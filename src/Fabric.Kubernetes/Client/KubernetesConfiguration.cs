@@ -1,9 +1,13 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using k8s;
 using k8s.Exceptions;
+using k8s.KubeConfigModels;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
+using YamlDotNet.Serialization;
+using YamlDotNet.Serialization.NamingConventions;
 
 namespace Fabric.Kubernetes;
 
@@ -67,9 +71,7 @@ internal static class KubernetesConfiguration
     {
         if (!File.Exists(file))
             throw new FileNotFoundException("there is no such kubeconfig file");
-        // The package reads it without limits.
-        Load(file);
-        var config = KubernetesClientConfiguration.LoadKubeConfig(new FileInfo(file), useRelativePaths: true);
+        var config = ReadKubeconfig(file);
         // The package's model lacks tokenFile. If there is one, it takes precedence over the token, as in client-go.
         if (TokenFileOf(file, context ?? config.CurrentContext) is not { } named)
             return KubernetesClientConfiguration.BuildConfigFromConfigObject(config, context);
@@ -78,6 +80,19 @@ internal static class KubernetesConfiguration
         var read = KubernetesClientConfiguration.BuildConfigFromConfigObject(config, context);
         read.TokenProvider = new TokenFile(Beside(file, named.TokenFile), time);
         return read;
+    }
+
+    /// <summary>The package's own reader inspects all its API types first, in a way that native code does not support.</summary>
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "The agent's Native/roots.xml keeps the types of a kubeconfig.")]
+    private static K8SConfiguration ReadKubeconfig(string file)
+    {
+        var text = YamlInput.ReadFile(file);
+        // The deserializer has no limits.
+        YamlInput.Load(text);
+        var config = new DeserializerBuilder().WithNamingConvention(CamelCaseNamingConvention.Instance).IgnoreUnmatchedProperties().Build()
+            .Deserialize<K8SConfiguration?>(new MergingParser(new Parser(new StringReader(text)))) ?? throw new FormatException("it is empty");
+        config.FileName = Path.GetFullPath(file);
+        return config;
     }
 
     private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)

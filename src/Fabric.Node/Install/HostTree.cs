@@ -1,5 +1,6 @@
 using Tomlyn;
 using Tomlyn.Model;
+using Tomlyn.Serialization;
 
 namespace Fabric.Node.Install;
 
@@ -47,7 +48,7 @@ public sealed class HostTree(string root)
     {
         try
         {
-            return Find(path) is { } there ? TomlSerializer.Deserialize<TomlTable>(File.ReadAllText(there)) ?? [] : null;
+            return Find(path) is { } there ? TomlSerializer.Deserialize(File.ReadAllText(there), TomlTables.Default.TomlTable) ?? [] : null;
         }
         catch (TomlException e)
         {
@@ -61,3 +62,6 @@ public sealed class HostTree(string root)
 
     private static string[] Parts(string path) => [.. path.Split('/').Where(part => part is not "" and not ".")];
 }
+
+[TomlSerializable(typeof(TomlTable))]
+internal sealed partial class TomlTables : TomlSerializerContext;

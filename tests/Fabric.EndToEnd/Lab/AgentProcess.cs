@@ -38,9 +38,6 @@ public sealed class AgentProcess : IDisposable
             start.ArgumentList.Add("--" + name);
             start.ArgumentList.Add(value);
         }
-        // Hundreds are started, and most live for seconds: a quarter of their processor time went into compiling anew what had run often.
-        // That waits until nothing new has been compiled for a minute (hexadecimal).
-        start.Environment["DOTNET_TC_CallCountingDelayMs"] = "EA60";
         var process = Process.Start(start)!;
         // By it the next lab finds an agent whose test was killed.
         File.WriteAllText(Path.ChangeExtension(logFile, ".pid"), process.Id.ToString(CultureInfo.InvariantCulture));

@@ -10,13 +10,13 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
     private static readonly (Needs Needs, string Name, int Minutes, string[] Command)[] s_steps =
     [
         (Needs.Plugin, "the CNI binary", 1, Make("out/fabric-cni")),
-        (Needs.Agent, "the agent", 2, Make("out/fabric-node")),
+        (Needs.Agent, "the agent", 9, Make("out/fabric-node")),
         (Needs.Cli, "the CLI", 2, Make("out/fabric")),
         (Needs.Ui, "the web UI", 2, Make("out/fabric-ui")),
         (Needs.Images, "the images", 3, Make("out/.test-images")),
         (Needs.Package, "the package", 2, Make("out/.test-package")),
         (Needs.EarlierAgents, "the earlier agents", 10, [Machine.Script("earlier-agents.sh")]),
-        (Needs.Arm64, "everything for arm64", 12,
+        (Needs.Arm64, "everything for arm64", 18,
         [
             "sh", "-c", "scripts/install-dependencies.sh arm64 emulator && \"$@\"", "sh",
             .. Make("ARCH=arm64", "RunAnalyzers=false", "out/arm64/.test-images", "out/arm64/.test-package"),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Agent.Base;
@@ -89,7 +90,7 @@ public sealed class OvsCache(string folder, AgentLog log)
     private void Write(string path, JsonObject cached)
     {
         Directory.CreateDirectory(folder);
-        AtomicFile.Write(path, JsonSerializer.SerializeToUtf8Bytes(cached), UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        AtomicFile.Write(path, Encoding.UTF8.GetBytes(cached.ToJsonString()), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
     private string PathOf(AttachmentId attachment) => Path.Combine(folder, $"{attachment.Container}-{attachment.IfName}");
