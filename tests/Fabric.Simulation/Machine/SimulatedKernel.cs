@@ -14,7 +14,7 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
     public async Task<PodLinkMade> AttachAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken)
     {
         if (_state.LinkDelay?.Invoke(request.Attachment) is { } delay)
-            await Task.Delay(delay, process.Time);
+            await Task.Delay(delay, process.Time, CancellationToken.None);
         await StepAsync("attach", machine.Faults.KernelFails);
         var pod = ((SimulatedSandbox)sandbox).Namespace;
         var podName = request.Attachment.IfName.Value;
