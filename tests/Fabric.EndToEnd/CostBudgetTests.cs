@@ -22,7 +22,8 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
     // The ADD itself sends 16 netlink messages and allocates about 300 kB. The rest is the work that a new link starts, which a slow machine counts too.
     private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 36, AddAllocatedBytes = 700_000;
 
-    private const int IdleAssemblies = 134, IdleThreads = 30, IdleWakeUpsPerSecond = 230;
+    // The native agent counts all assemblies that it was compiled from, also those of features that are off.
+    private const int IdleAssemblies = 150, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
 
     /// <summary>Periodic work adds to some ADDs, so the cheapest of these counts.</summary>
     private const int Adds = 7;
