@@ -190,7 +190,8 @@ public class KubeletLab : IAsyncLifetime
           template:
             metadata: {labels: {app: {{{name}}}}}
             spec:
-              terminationGracePeriodSeconds: 0
+              # With 0, the API would delete a pod before the kubelet has detached it.
+              terminationGracePeriodSeconds: 1
               containers: [{name: idle, image: "{{{LabContainerd.IdleImage}}}", imagePullPolicy: Never}]
         """;
 
