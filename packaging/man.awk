@@ -43,7 +43,7 @@ function describe(  i) {
   verbatim(0)
 }
 
-/^[A-Z][a-z]+:$/ {
+/^[A-Z].*:$/ {
   next_part = substr($0, 1, length($0) - 1)
   if (next_part == "Usage") { title(description[1]); print ".SH SYNOPSIS" }
   else if (next_part != "Description") heading(toupper(next_part))

@@ -17,12 +17,13 @@ maintainer="${DEBFULLNAME:-Fabric} <${DEBEMAIL:-root@localhost}>"
 # help_of COMMAND…: what its --help prints. Programs for another architecture don't start here; their code for the .NET runtime does.
 help_of() {
   local built=("$out/.build/bin"/*/*/"$1.dll")
+  if [ "$1" = fabric-node ]; then built=(src/Fabric.Node/bin/Release/net10.0/linux-x64/fabric-node.dll); fi
   if [ "$architecture" != amd64 ]; then dotnet "${built[0]}" "${@:2}" --help; else "$root/usr/lib/fabric/$1" "${@:2}" --help; fi
 }
 
-# commands_of COMMAND…: its subcommands, one a line.
+# commands_of COMMAND…: its subcommands, one a line. fabric lists its own in groups, each with a heading.
 commands_of() {
-  help_of "$@" | awk '/^[A-Z]/ { on = /^Commands:/ } on && /^  [^ ]/ { print $1 }'
+  help_of "$@" | awk '/^[A-Z]/ { on = !/^(Description|Usage|Arguments|Options|Examples?):/ } on && /^  [^ ]/ { print $1 }'
 }
 
 # manual SECTION PARENT COMMAND…: the manual page of a command and those of its subcommands, from what their --help prints.
@@ -65,6 +66,8 @@ install -m 644 packaging/completion.fish "$root/usr/share/fish/vendor_completion
 ln -s fabric.fish "$root/usr/share/fish/vendor_completions.d/fabric-node.fish"
 install -m 644 packaging/completion.zsh "$root/usr/share/zsh/vendor-completions/_fabric"
 
+# The build of the native agent leaves no code that runs on this machine.
+if [ "$architecture" != amd64 ]; then dotnet build src/Fabric.Node -c Release -v q --nologo -clp:ErrorsOnly >&2; fi
 manual 1 'fabric-node(8)' fabric
 manual 8 'fabric(1)' fabric-node
 gzip -n -9 "$root"/usr/share/man/man*/*
