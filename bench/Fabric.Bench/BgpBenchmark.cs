@@ -8,7 +8,7 @@ namespace Fabric.Bench;
 /// <summary>From the Kubernetes API through a real agent and FRR into the kernel table of a BIRD router.</summary>
 internal static class BgpBenchmark
 {
-    private const string Router = "10.90.0.210";
+    private const string Router = "198.19.255.210";
 
     private static readonly int Services = Scale.Of(10_000, 100);
 
