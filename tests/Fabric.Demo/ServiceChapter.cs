@@ -47,9 +47,12 @@ internal sealed class ServiceChapter(Report report, LabApi api, LabNamespace out
             PutEndpoints();
             report.Expect(await BecomesAsync(() => !Answers(client.Pod.Network!, ClusterIp, Port)), "its pods are gone, and connections fail");
             var (from, to) = ($"{Namespace}/{client.Pod.Name}", $"{Namespace}/web");
-            var why = client.Node.Ask("why", from, to, "--since", "10m");
+            var why = "";
+            // The agent journals changes of Services once a second.
+            var isExplained = await BecomesAsync(
+                () => (why = client.Node.Ask("why", from, to, "--since", "10m")).Contains("no endpoint", StringComparison.Ordinal));
             report.Command($"fabric why {from} {to} --since 10m", why);
-            report.Expect(why.Contains("no endpoint", StringComparison.Ordinal), "the answer says since when, and why");
+            report.Expect(isExplained, "the answer says since when, and why");
             report.Line();
         }
         finally
