@@ -81,14 +81,18 @@ public sealed class Timelines(NodeHistory history)
     /// <summary>Each event is one step. AttachmentReady also says when the kernel and Open vSwitch had done their part.</summary>
     private static IEnumerable<(DateTimeOffset At, string Name, long Ordering, string Text)> StepsOf(RecordedEvent e)
     {
+        var at = TimeOf(e);
         if (e.Event is PortEvent.AttachmentReady ready)
         {
+            // The event's own time is cut to milliseconds, and could seem earlier than the steps that it reports.
+            if (ready.ForwardingAt > at)
+                at = ready.ForwardingAt.Value;
             if (ready.LinkMadeAt is { } made)
                 yield return (made, "interface", e.Ordering, $"the pod's interface is complete: ifindex {ready.PodIfIndex}");
             if (ready.ForwardingAt is { } forwarding)
                 yield return (forwarding, "port", e.Ordering, "Open vSwitch has opened the port and confirmed its flows");
         }
-        yield return (TimeOf(e), NameOf(e.Event), e.Ordering, e.Event.Describe());
+        yield return (at, NameOf(e.Event), e.Ordering, e.Event.Describe());
     }
 
     /// <summary>The features' events about the pod between these events.</summary>
