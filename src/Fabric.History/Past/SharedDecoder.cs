@@ -8,7 +8,7 @@ namespace Fabric.History;
 /// <remarks>Their number grows with the square of the nodes. Any thread.</remarks>
 public sealed class SharedDecoder
 {
-    /// <summary>A few tens of MB. When it is reached, the cache begins anew.</summary>
+    /// <summary>A few tens of MB. When it is reached, the cache is emptied.</summary>
     private const int MaxEvents = 50_000;
 
     private readonly ConcurrentDictionary<Stored, IEvent?> _decoded = [];
