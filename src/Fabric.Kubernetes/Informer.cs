@@ -34,10 +34,15 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private static readonly TimeSpan AbsentPause = TimeSpan.FromMinutes(1);
 
+    /// <summary>API servers send a bookmark about every minute. A watch from a version that etcd does not have, as after a restore, gets none.</summary>
+    private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
+
     private readonly Backoff _backoff = new(LeastPause, TimeSpan.FromSeconds(30));
     private string? _version;
     private string? _seen;
+    private long? _heardAt;
     private bool _isCacheBehind;
+    private bool _isCopyUnconfirmed;
     private int _throttles;
 
     /// <summary>
@@ -56,6 +61,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// Whether a cluster may lack the kind. That is no fault then: nothing is reported, there are no objects, and the informer waits for its definition.
     /// </summary>
     public bool MayBeAbsent { get; init; }
+
+    /// <summary>Tried before each list. If the API server refuses the copy's version, a list follows.</summary>
+    public SnapshotSource<TKept>? Copy { get; init; }
+
+    /// <summary>What another informer of the same query can start from. Null unless the API server has recently confirmed it.</summary>
+    public InformerSnapshot<TKept>? Snapshot =>
+        _heardAt is { } heard && time.GetElapsedTime(heard) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
 
     /// <summary>Raised after each change of <see cref="Objects"/>, <see cref="HasSynced"/> or <see cref="Fault"/>.</summary>
     public ChangeSignal Changed { get; } = new();
@@ -83,7 +95,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             try
             {
                 if (isAnew)
-                    await ListAsync(cancellationToken);
+                    await LoadAsync(cancellationToken);
                 await WatchAsync(cancellationToken);
                 // A server that ends each watch at once must not be asked without end.
                 if (time.GetElapsedTime(began) < LeastPause)
@@ -99,7 +111,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             }
             catch (KubernetesException e)
             {
-                var isAtOnce = isAnew && time.GetElapsedTime(began) < LeastPause;
+                _heardAt = null;
+                var isAtOnce = isAnew && !_isCopyUnconfirmed && time.GetElapsedTime(began) < LeastPause;
                 // A cache that has not come as far as this follower answers with a timeout. With an etcd from a backup it never comes as far.
                 _isCacheBehind = e.Fault is ApiFault.Timeout or ApiFault.Expired && (_version is null || isAtOnce);
                 if (e.Fault == ApiFault.Expired)
@@ -117,9 +130,42 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         }
     }
 
-    private async Task ListAsync(CancellationToken cancellationToken)
+    private async Task LoadAsync(CancellationToken cancellationToken)
+    {
+        var mayCopy = !_isCopyUnconfirmed;
+        _isCopyUnconfirmed = false;
+        if (mayCopy && Copy is { } copy && await TryLoadAsync(copy, cancellationToken))
+            _isCopyUnconfirmed = true;
+        else
+            await TryLoadAsync(ListAsync, cancellationToken);
+    }
+
+    private async Task<bool> TryLoadAsync(SnapshotSource<TKept> source, CancellationToken cancellationToken)
     {
         var all = ImmutableSortedDictionary.CreateBuilder<ObjectKey, TKept>();
+        string? version = null;
+        try
+        {
+            version = await source((key, kept) => all[key] = kept, cancellationToken);
+        }
+        finally
+        {
+            // Followers may have indexed these objects already, and no later list would report their deletion.
+            if (version is null)
+            {
+                foreach (var key in all.Keys.Where(key => !Objects.ContainsKey(key)))
+                    Told?.Invoke(key, default);
+            }
+        }
+        if (version is null)
+            return false;
+        Take(all.ToImmutable());
+        Heard(version);
+        return true;
+    }
+
+    private async Task<string?> ListAsync(Action<ObjectKey, TKept> add, CancellationToken cancellationToken)
+    {
         ObjectPage<T> page;
         string? next = null;
         // With a limit, only "0" is answered from the cache.
@@ -128,12 +174,11 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         {
             page = await api.ListAsync(kind, query, from is null or "0" ? PageSize : 0, next, next is null ? from : null, cancellationToken);
             foreach (var o in page.Items)
-                all[ObjectKey.Of(o)] = keep(o);
+                add(ObjectKey.Of(o), keep(o));
             next = page.Continue;
         }
         while (next is not null);
-        Take(all.ToImmutable());
-        Heard(page.ResourceVersion);
+        return page.ResourceVersion;
     }
 
     private void Take(ImmutableSortedDictionary<ObjectKey, TKept> all)
@@ -156,6 +201,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         // Quiet objects send no event, and bookmarks are optional, so an accepted watch must be enough to end a fault.
         await foreach (var e in api.WatchAsync(kind, query, _version!, ClearFault, cancellationToken))
         {
+            _isCopyUnconfirmed = false;
             switch (e)
             {
                 case WatchEvent<T>.Put put:
@@ -200,6 +246,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     private void Heard(string? version)
     {
         _seen = _version = version ?? _version;
+        _heardAt = time.GetTimestamp();
         _backoff.Reset();
         ClearFault();
     }

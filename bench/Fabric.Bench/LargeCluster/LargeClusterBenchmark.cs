@@ -138,7 +138,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
             Array.ForEach([cluster.Leader, cluster.Client], node => Results.Progress($"  {cluster.NameOf(node)} has dropped: {LargeCluster.DropsOf(node)}"));
         Add("  denied packets that passed", "", traffic.ReceivedFrom(Denied) - passed, 0);
         Add("  lists of all pods by the client", "", cluster.Audit.ListsOfAllPods(cluster.NameOf(cluster.Client), since), 0);
-        Add("  by the leader and its successor", "", Agents.SkipLast(1).Sum(agent => cluster.Audit.ListsOfAllPods(cluster.NameOf(agent.Node), since)));
+        Add("  by the leader and its successor", "", Agents.SkipLast(1).Sum(agent => cluster.Audit.ListsOfAllPods(cluster.NameOf(agent.Node), since)), 0);
     }
 
     private async Task FailOverAsync()

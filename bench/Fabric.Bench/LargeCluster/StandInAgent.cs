@@ -28,6 +28,8 @@ internal sealed class StandInAgent : IAsyncDisposable
         var options = new AgentClusterOptions(node, new IPEndPoint(address, 0))
         {
             System = new ClusterSystemOptions { Answers = new Relay(agent, leader) },
+            // A stand-in can't lead. With an older format it comes after the real agents, also after those that have restarted.
+            Format = 1,
             // All stand-ins have one address.
             Limits = new TransportLimits { HandshakesPerAddress = 256 },
         };

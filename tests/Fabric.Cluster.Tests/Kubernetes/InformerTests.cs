@@ -35,6 +35,31 @@ public sealed class InformerTests
     }
 
     [Fact]
+    public async Task An_object_of_a_list_that_broke_off_is_reported_as_gone()
+    {
+        using var server = new ScriptedServer(
+            Answer("200 OK", """{"metadata":{"resourceVersion":"5","continue":"n"},"items":[{"metadata":{"name":"a"}}]}"""),
+            Answer("410 Gone", """{"kind":"Status","code":410,"reason":"Expired","message":"too old"}"""),
+            Answer("200 OK", """{"metadata":{"resourceVersion":"9"},"items":[{"metadata":{"name":"b"}}]}"""),
+            null);
+        using var api = server.Open();
+        var index = new HashSet<string>();
+        var informer = new Informer<NodeObject, bool>(
+            api, NodeObject.Resource, ObjectQuery.All, n => index.Add(n.Metadata.Name!), TimeProvider.System, _ => { }, () => -1)
+        {
+            Told = (key, isThere) => index.RemoveWhere(name => name == key.Name && !isThere),
+        };
+        using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        var running = informer.RunAsync(stop.Token);
+
+        await informer.Changed.UntilAsync(() => informer.HasSynced, stop.Token);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
+
+        Assert.Equal(["b"], index);
+    }
+
+    [Fact]
     public async Task A_fault_ends_when_the_watch_resumes_although_no_event_follows()
     {
         using var server = new ScriptedServer(

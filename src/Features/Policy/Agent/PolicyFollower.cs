@@ -85,11 +85,12 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _faults = new PolicyFaults(api, node, () => IsSingleton(), time, log);
         _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, log, jitter);
         _objects = new PolicyObjects(api, time, log, jitter, Heard, Heard, Heard);
-        _peers = new SharedPeers(new WatchedPeers(api, node, options.ClusterCidrs, time, log, jitter), others, () => IsSingleton(), time, jitter)
+        _peers = new SharedPeers(new WatchedPeers(api, node, options.ClusterCidrs, time, log, jitter), others, () => IsSingleton(), time, log, jitter)
         {
             Changed = Heard,
             Remembered = set => _journal.State.Sets.GetValueOrDefault(set),
             Nodes = () => fold.State.Tunnels.Count + 1,
+            HasPolicies = () => _objects.Definitions.Any(),
         };
         _policies = new ReceivedPolicies(_peers.Members);
         _own = new OwnPods(time, Set, Remove);

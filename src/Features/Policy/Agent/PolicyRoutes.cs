@@ -22,6 +22,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
     [
         new(PolicyPaths.Policies, PoliciesAsync, "at"),
         new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
+        new(PodIndexLine.Path, PodIndexAsync, "format") { ContentType = AdminRoute.JsonLines },
         new(PolicyPaths.Connections, ConnectionsAsync, "of", "most"),
         new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace") { Method = HttpMethods.Post },
     ];
@@ -70,6 +71,16 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
         }
+    }
+
+    private async Task PodIndexAsync(AdminRequest request)
+    {
+        if (request["format"] is { } format and not PodIndexLine.Format)
+            throw new AdminException(400, $"this agent has the pod index in format {PodIndexLine.Format} only", "format", format, PodIndexLine.Format);
+        var pods = await loop.RunAsync(() => Task.FromResult(Follower?.Peers.PodSnapshot))
+            ?? throw new AdminException(503, "this agent does not have the cluster's present pods; ask the leader");
+        foreach (var line in PodIndexLine.Of(pods))
+            await request.WriteAsync(line, PodIndexJson.Default.PodIndexLine);
     }
 
     /// <summary>Removes the query, which would stay in memory as long as the response lasts. A leader serves 100,000 sets and more.</summary>

@@ -1,10 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Cluster.Tests;
-using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
-using Fabric.KubernetesApi;
 using Fabric.Messages;
-using Fabric.Node.Tests.Kubernetes;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
 
@@ -18,7 +14,7 @@ public sealed class SharedPeersTests
     private static readonly PeerSelector Db = PeerSelector.Parse("pods app=db in namespace default");
 
     [Fact]
-    public void Only_the_agent_with_the_singletons_watches_all_pods_and_tells_the_others() => Run(async (api, _) =>
+    public void Only_the_agent_with_the_singletons_watches_all_pods_and_tells_the_others() => PeerAgents.Run(async (api, _) =>
     {
         var (holder, member) = (api.Start("a", null), api.Start("b", null));
         holder.IsSingleton = true;
@@ -40,7 +36,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void A_set_that_the_telling_agent_follows_itself_is_told_without_a_change() => Run(async (api, time) =>
+    public void A_set_that_the_telling_agent_follows_itself_is_told_without_a_change() => PeerAgents.Run(async (api, time) =>
     {
         var (holder, member) = (api.Start("a", null), api.Start("b", null));
         (holder.IsSingleton, member.Asks) = (true, holder);
@@ -54,7 +50,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void What_was_told_holds_while_the_singletons_move() => Run(async (api, time) =>
+    public void What_was_told_holds_while_the_singletons_move() => PeerAgents.Run(async (api, time) =>
     {
         var (first, second, member) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
         first.IsSingleton = true;
@@ -77,7 +73,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void An_agent_that_nobody_tells_watches_all_pods_itself_after_some_seconds() => Run(async (api, time) =>
+    public void An_agent_that_nobody_tells_watches_all_pods_itself_after_some_seconds() => PeerAgents.Run(async (api, time) =>
     {
         var (holder, member) = (api.Start("a", null), api.Start("b", null));
         (holder.IsSingleton, holder.IsSilent, member.Asks) = (true, true, holder);
@@ -96,7 +92,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void An_agent_that_is_cut_off_watches_all_pods_itself_until_it_is_told_again() => Run(async (api, time) =>
+    public void An_agent_that_is_cut_off_watches_all_pods_itself_until_it_is_told_again() => PeerAgents.Run(async (api, time) =>
     {
         var (holder, member) = (api.Start("a", null), api.Start("b", null));
         (holder.IsSingleton, member.Asks) = (true, holder);
@@ -116,7 +112,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void An_agent_without_a_seat_is_told_by_a_member_and_adds_its_own_pods() => Run(async (api, _) =>
+    public void An_agent_without_a_seat_is_told_by_a_member_and_adds_its_own_pods() => PeerAgents.Run(async (api, _) =>
     {
         var (holder, member, guest) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
         holder.IsSingleton = true;
@@ -131,7 +127,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void Who_has_the_address_of_a_pod_here_is_not_for_others_to_say() => Run(async (api, _) =>
+    public void Who_has_the_address_of_a_pod_here_is_not_for_others_to_say() => PeerAgents.Run(async (api, _) =>
     {
         var (holder, member) = (api.Start("a", null), api.Start("b", null));
         (holder.IsSingleton, member.Asks) = (true, holder);
@@ -149,7 +145,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void A_member_without_sets_of_its_own_relays_to_a_client() => Run(async (api, _) =>
+    public void A_member_without_sets_of_its_own_relays_to_a_client() => PeerAgents.Run(async (api, _) =>
     {
         var (leader, member, client) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
         (leader.IsSingleton, member.Asks, client.Asks, client.HasSeat) = (true, leader, member, false);
@@ -162,7 +158,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void A_new_set_of_one_client_interrupts_no_other_and_is_requested_alone() => Run(async (api, _) =>
+    public void A_new_set_of_one_client_interrupts_no_other_and_is_requested_alone() => PeerAgents.Run(async (api, _) =>
     {
         var (leader, member) = (api.Start("a", null), api.Start("b", null));
         (leader.IsSingleton, member.Asks) = (true, leader);
@@ -187,7 +183,7 @@ public sealed class SharedPeersTests
     });
 
     [Fact]
-    public void In_a_large_cluster_the_successor_watches_in_advance_and_nobody_else_lists_pods_during_a_failover() => Run(async (api, time) =>
+    public void In_a_large_cluster_the_successor_watches_in_advance_and_nobody_else_lists_pods_during_a_failover() => PeerAgents.Run(async (api, time) =>
     {
         api.Nodes = 5000;
         var (leader, successor, member) = (api.Start("a", null), api.Start("b", null), api.Start("c", null));
@@ -208,141 +204,4 @@ public sealed class SharedPeersTests
         await member.UntilAsync(Db, "10.244.9.2/32");
         Assert.Empty(api.Watchers);
     });
-
-    private static void Run(Func<Agents, SimulatedTime, Task> test) => SimulatedLoop.Run(async time =>
-    {
-        var agents = new Agents(time);
-        await test(agents, time);
-        await agents.StopAsync();
-    }, TimeSpan.FromMinutes(30));
-
-    private sealed class Agents(SimulatedTime time)
-    {
-        private readonly ObservedApi _api = new(time);
-        private readonly CancellationTokenSource _ending = new();
-        private readonly List<Task> _running = [];
-
-        /// <summary>Who has asked for a watch or a list of pods.</summary>
-        public List<string> Watchers { get; } = [];
-
-        public int Nodes { get; set; } = 1;
-
-        public Agent Start(string name, Agent? asks)
-        {
-            var api = new SimulatedKubernetesApi(_api.Api.State)
-            {
-                Before = (request, _) =>
-                {
-                    if (request.Kind.Plural == "pods")
-                        Watchers.Add(name);
-                    return Task.CompletedTask;
-                },
-            };
-            var agent = new Agent(time) { Asks = asks };
-            var watched = new WatchedPeers(api, new NodeName(name), [Cidr.Parse("10.244.0.0/16")], time, _api.Log, () => 0);
-            agent.Peers = new SharedPeers(watched, agent, () => agent.IsSingleton, time, () => 0)
-            {
-                Changed = (_, because) => agent.Reasons.Add(because),
-                Nodes = () => Nodes,
-            };
-            _running.Add(agent.Peers.RunAsync(_ending.Token));
-            return agent;
-        }
-
-        public async Task PutAsync(string name, string app, string address)
-        {
-            _api.Api.State.LoadText($$$"""
-                apiVersion: v1
-                kind: Pod
-                metadata: {name: {{{name}}}, namespace: default, labels: {app: {{{app}}}}}
-                spec: {nodeName: elsewhere, containers: [{name: main, image: none}]}
-                """);
-            await new SimulatedKubernetesApi(_api.Api.State).PatchAsync(PodObject.Resource, "default", name, new ApiPatch.Merge(System.Text.Encoding.UTF8.GetBytes(
-                $$$"""{"status": {"phase": "Running", "podIP": "{{{address}}}"}}""")), "status", default);
-        }
-
-        public async Task StopAsync()
-        {
-            _ending.Cancel();
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(_running));
-        }
-    }
-
-    /// <summary>An agent that asks another one, as remoting does it.</summary>
-    private sealed class Agent(SimulatedTime time) : IPeerSource
-    {
-        public SharedPeers Peers { get; set; } = null!;
-
-        public bool IsSingleton { get; set; }
-
-        public bool HasSeat { get; set; } = true;
-
-        public bool IsCutOff { get; set; }
-
-        public bool IsSuccessor { get; set; }
-
-        public bool IsMember => HasSeat;
-
-        /// <summary>The number of sets in each of its requests.</summary>
-        public List<int> Requested { get; } = [];
-
-        /// <summary>Whether it does not answer.</summary>
-        public bool IsSilent { get; set; }
-
-        public Agent? Asks { get; set; }
-
-        public List<string?> Reasons { get; } = [];
-
-        public List<PolicyPeersLine> Lines { get; } = [];
-
-        public string? Text(PeerSelector selector) => Peers.Members(selector) is { } members ? string.Join(" ", members) : null;
-
-        public async Task UntilAsync(PeerSelector selector, params string[] members)
-        {
-            while (Text(selector) != string.Join(" ", members))
-                await Task.Delay(TimeSpan.FromMilliseconds(100), time);
-        }
-
-        public async Task FollowAsync(
-            ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken)
-        {
-            Requested.Add(sets.Count);
-            if (Asks is not { IsSilent: false } asked)
-                throw new IOException("nobody answers");
-            using var call = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var telling = asked.Peers.TellAsync(sets, HasSeat, lines =>
-            {
-                if (asked.IsSilent)
-                    call.Cancel();
-                else if (lines.Count == 0)
-                    begun();
-                Lines.AddRange(lines);
-                foreach (var line in lines)
-                    told(line);
-                return Task.CompletedTask;
-            }, call.Token);
-            _ = WatchAsync(asked, call);
-            try
-            {
-                if (!await telling)
-                    throw new IOException("it does not know");
-            }
-            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-            {
-                throw new IOException("it has gone silent");
-            }
-            finally
-            {
-                call.Cancel();
-            }
-        }
-
-        private async Task WatchAsync(Agent asked, CancellationTokenSource call)
-        {
-            while (!asked.IsSilent && !call.IsCancellationRequested)
-                await Task.Delay(TimeSpan.FromSeconds(1), time);
-            if (!call.IsCancellationRequested)
-                call.Cancel();
-        }
-    }
 }

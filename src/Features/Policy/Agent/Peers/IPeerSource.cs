@@ -20,4 +20,10 @@ internal interface IPeerSource
     /// <param name="told">Receives each line.</param>
     /// <exception cref="IOException">There is no agent to query, or the agent does not respond.</exception>
     Task FollowAsync(ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken);
+
+    /// <summary>Reads the pods that the leader watches.</summary>
+    /// <param name="take">Receives each line.</param>
+    /// <returns>False if the leader's release does not have this <see cref="PodIndexLine.Format"/>.</returns>
+    /// <exception cref="IOException">The leader does not respond, or does not have the present pods yet.</exception>
+    Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken) => Task.FromResult(false);
 }

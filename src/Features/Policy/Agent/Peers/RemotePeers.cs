@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Agent.Remoting;
 using Fabric.Messages;
+using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Policy.Agent;
 
@@ -45,6 +46,44 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
                 begun();
             else
                 told(JsonSerializer.Deserialize(line, PolicyAnswerJson.Default.PolicyPeersLine)!);
+        }
+    }
+
+    public async Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken)
+    {
+        var (loop, node, status) = (SynchronizationContext.Current!, holder(), 0);
+        await using var lines = new LineStream(line =>
+        {
+            if (status == StatusCodes.Status200OK)
+                loop.Post(parsed => take((PodIndexLine)parsed!), Parse(line));
+        });
+        try
+        {
+            var question = $"{PodIndexLine.Path}?format={PodIndexLine.Format}";
+            await Task.Run(() => remoting.AskForAllAsync(node, _ => question, s => status = s, lines, cancellationToken), CancellationToken.None);
+        }
+        finally
+        {
+            // The posted lines come first.
+            await Task.Yield();
+        }
+        return status switch
+        {
+            StatusCodes.Status200OK => true,
+            StatusCodes.Status400BadRequest or StatusCodes.Status404NotFound => false,
+            _ => throw new IOException($"node {node} answers with status {status}"),
+        };
+
+        PodIndexLine Parse(byte[] line)
+        {
+            try
+            {
+                return JsonSerializer.Deserialize(line, PodIndexJson.Default.PodIndexLine) ?? throw new JsonException("a line is null");
+            }
+            catch (JsonException e)
+            {
+                throw new IOException($"node {node}'s response is malformed: {e.Message}", e);
+            }
         }
     }
 

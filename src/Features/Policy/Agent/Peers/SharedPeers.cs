@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy.Agent;
@@ -15,8 +17,11 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal sealed class SharedPeers : IPeerSets
 {
-    /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then watches them in advance.</summary>
+    /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then copies them in advance, and watches them.</summary>
     public const int StandbyFromNodes = 500;
+
+    /// <summary>While the lease changes hands, the successor is briefly neither that nor the leader.</summary>
+    private static readonly TimeSpan KeepsPodsFor = TimeSpan.FromMinutes(1);
 
     /// <summary>The average interval between two agents listing the pods if no agent is served.</summary>
     private static readonly TimeSpan BetweenLists = TimeSpan.FromMilliseconds(40);
@@ -43,15 +48,18 @@ internal sealed class SharedPeers : IPeerSets
     private readonly AsyncSignal _wake = new();
     private ImmutableSortedSet<PeerSelector> _own = [];
     private long? _aloneSince;
+    private long? _leadingAt;
     private double _turn;
 
     /// <param name="others">Null if no other agent can be queried.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, Func<double> jitter)
+    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, AgentLog log, Func<double> jitter)
     {
         (_watched, _others, _isLeader, _time, _jitter, _turn) = (watched, others, isLeader, time, jitter, jitter());
         _publisher = new PeerPublisher(Members, Reconsider, time);
         _subscription = new PeerSubscription(others, Watched, Received, time) { ServedChanged = _wake.Set };
+        if (others is not null)
+            watched.CopyPods = new PodIndexHandover(others, () => IsStandby, time, log).CopyAsync;
     }
 
     /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
@@ -65,6 +73,9 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>How many nodes the cluster has.</summary>
     public Func<int> Nodes { get; init; } = () => 1;
 
+    /// <summary>Whether the cluster has any policy.</summary>
+    public Func<bool> HasPolicies { get; init; } = () => true;
+
     /// <summary>Returns the members of a set that a previous agent on this node received; null if there are none.</summary>
     public Func<string, ImmutableSortedSet<PolicyPeer>?> Remembered { get; init; } = _ => null;
 
@@ -73,6 +84,13 @@ internal sealed class SharedPeers : IPeerSets
 
     /// <inheritdoc cref="WatchedPeers.AreServicesForbidden"/>
     public bool AreServicesForbidden => _watched.AreServicesForbidden;
+
+    /// <inheritdoc cref="WatchedPeers.PodSnapshot"/>
+    public InformerSnapshot<WatchedPod>? PodSnapshot => _watched.PodSnapshot;
+
+    private bool IsLarge => Nodes() >= StandbyFromNodes;
+
+    private bool IsStandby => IsLarge && !_isLeader() && _others is { IsSuccessor: true };
 
     private TimeSpan AloneFor => _aloneSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
@@ -174,8 +192,10 @@ internal sealed class SharedPeers : IPeerSets
             var isServed = _subscription.IsServed;
             _subscription.IsPaused = isLeader;
             _aloneSince = isServed || _wanted.Count == 0 ? null : _aloneSince ?? _time.GetTimestamp();
-            _watched.IsWatching = _wanted.Count > 0 && (isLeader || _others is null || Nodes() >= StandbyFromNodes && _others.IsSuccessor
-                || !isServed && (wasWatching || IsAloneTooLong()));
+            if ((IsStandby || isLeader && IsLarge) && HasPolicies())
+                _leadingAt = _time.GetTimestamp();
+            _watched.KeepsPods = _leadingAt is { } at && _time.GetElapsedTime(at) < KeepsPodsFor;
+            _watched.IsWatching = _watched.KeepsPods || _wanted.Count > 0 && (isLeader || _others is null || !isServed && (wasWatching || IsAloneTooLong()));
             if (wasWatching && !IsWatching)
             {
                 foreach (var selector in _wanted.ToArray())

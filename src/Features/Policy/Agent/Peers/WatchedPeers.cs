@@ -20,6 +20,8 @@ internal sealed partial class WatchedPeers(
 
     private readonly ChangeSignal _follows = new();
     private ImmutableSortedSet<PeerSelector> _followed = [];
+    private readonly HashSet<string> _nodeNames = new(StringComparer.Ordinal);
+    private Informer<PodObject, WatchedPod>? _pods;
     private PodInfo? _last;
     private bool _knowsPods;
     private bool _knowsNodes;
@@ -36,6 +38,25 @@ internal sealed partial class WatchedPeers(
             _follows.Raise();
         }
     } = true;
+
+    /// <summary>Whether to watch the pods even if no followed selector needs them.</summary>
+    public bool KeepsPods
+    {
+        get;
+        set
+        {
+            if (field == value)
+                return;
+            field = value;
+            _follows.Raise();
+        }
+    }
+
+    /// <summary>Tried before the pods are listed.</summary>
+    public SnapshotSource<WatchedPod>? CopyPods { get; set; }
+
+    /// <summary>All pods of the cluster; null unless they are being watched and are up to date.</summary>
+    public InformerSnapshot<WatchedPod>? PodSnapshot => _pods?.Snapshot;
 
     public Action<PeerSelector, string?>? Changed { get; set; }
 
@@ -99,7 +120,7 @@ internal sealed partial class WatchedPeers(
     {
         await TaskGroup.RunAsync(term =>
             [
-                WatchAsync(s => s.Scope is not null, Pods, isKnown => _knowsPods = isKnown, ForgetPod, term),
+                WatchAsync(s => s.Scope is not null, Pods, KnowPods, ForgetPod, term, isKept: () => KeepsPods),
                 WatchAsync(s => s.NodeLabels is not null, Nodes, isKnown => _knowsNodes = isKnown, ForgetNode, term),
                 WatchAsync(IsOfEndpoints, Services, isKnown => _knowsServices = isKnown, key => Take(key, (ServicePorts?)null), term),
                 WatchAsync(IsOfEndpoints, Endpoints, isKnown => _knowsEndpoints = isKnown, key => Take(key, (OutsideEndpoints?)null), term),
@@ -109,7 +130,8 @@ internal sealed partial class WatchedPeers(
 
     /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
     private async Task WatchAsync<T, TKept>(
-        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> make, Action<bool> know, Action<ObjectKey> forget, CancellationToken cancellationToken)
+        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> make, Action<bool> know, Action<ObjectKey> forget, CancellationToken cancellationToken,
+        Func<bool>? isKept = null)
         where T : class, IApiObject
     {
         while (true)
@@ -124,7 +146,8 @@ internal sealed partial class WatchedPeers(
                 forget(key);
         }
 
-        Task UntilAsync(bool isNeeded, CancellationToken ended) => _follows.UntilAsync(() => (IsWatching && _followed.Any(s => needs(s))) == isNeeded, ended);
+        Task UntilAsync(bool isNeeded, CancellationToken ended) =>
+            _follows.UntilAsync(() => (IsWatching && (isKept?.Invoke() == true || _followed.Any(s => needs(s)))) == isNeeded, ended);
 
         async Task KnowAsync(Informer<T, TKept> objects, CancellationToken ended)
         {
@@ -142,16 +165,26 @@ internal sealed partial class WatchedPeers(
         }
     }
 
-    // A list from the API server's cache would not be paginated, and this one may contain all pods of the cluster.
-    private Informer<PodObject, bool> Pods() =>
-        new(api, PodObject.Resource, new ObjectQuery(FieldSelector: $"spec.nodeName!={node.Value}"), Take, time, log.Warn, jitter)
+    // A list from the API server's cache would not be paginated. This node's own pods are included, because the next leader needs them.
+    private Informer<PodObject, WatchedPod> Pods() => _pods = new(api, PodObject.Resource, ObjectQuery.All,
+        pod => Take(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log.Warn, jitter)
+    {
+        Copy = CopyPods is { } copy ? (add, cancellationToken) => copy((key, pod) => add(key, Take(pod)), cancellationToken) : null,
+        Told = (key, pod) =>
         {
-            Told = (key, isThere) =>
-            {
-                if (!isThere)
-                    ForgetPod(key);
-            },
-        };
+            if (pod is null)
+                ForgetPod(key);
+        },
+    };
+
+    private void KnowPods(bool areKnown)
+    {
+        _knowsPods = areKnown;
+        if (areKnown)
+            return;
+        _pods = null;
+        _nodeNames.Clear();
+    }
 
     private Informer<NodeObject, bool> Nodes() => new(api, NodeObject.Resource, ObjectQuery.All, Take, time, log.Warn, jitter)
     {
@@ -176,14 +209,25 @@ internal sealed partial class WatchedPeers(
         Tell("Node", null, gone.Name, "is gone");
     }
 
-    private bool Take(PodObject pod)
+    private WatchedPod Take(WatchedPod seen)
     {
-        var seen = _last = Shared(PodInfoReader.Read(pod), _last);
-        _own.Remove((seen.Namespace, seen.Name));
-        _index.SetPod(seen);
-        Tell("Pod", seen.Namespace, seen.Name);
-        return true;
+        var key = new ObjectKey(seen.Info.Namespace, seen.Info.Name);
+        // The index keeps the object that it has if a new list brings an equal one.
+        var pod = _pods?.Objects.GetValueOrDefault(key) is { } known && known == seen ? known : new WatchedPod(Shared(seen.Info, _last), Shared(seen.Node));
+        _last = pod.Info;
+        if (pod.Node == node.Value)
+        {
+            ForgetPod(key);
+            return pod;
+        }
+        _own.Remove((key.Namespace!, key.Name));
+        _index.SetPod(pod.Info);
+        Tell("Pod", key.Namespace, key.Name);
+        return pod;
     }
+
+    private string? Shared(string? nodeName) =>
+        nodeName is null || _nodeNames.Add(nodeName) || !_nodeNames.TryGetValue(nodeName, out var known) ? nodeName : known;
 
     /// <summary>The replicas of a workload follow each other in a list, and their labels would take half of the index's memory.</summary>
     private static PodInfo Shared(PodInfo pod, PodInfo? previous) => previous is null || previous.Namespace != pod.Namespace ? pod : pod with

@@ -1,0 +1,11 @@
+using System.Collections.Immutable;
+
+namespace Fabric.Kubernetes;
+
+/// <summary>An informer's objects at one version. A watch from that version brings all later changes.</summary>
+public sealed record InformerSnapshot<TKept>(ImmutableSortedDictionary<ObjectKey, TKept> Objects, string ResourceVersion);
+
+/// <summary>Reads all objects of a query.</summary>
+/// <param name="add">Receives each object, on the informer's loop.</param>
+/// <returns>The objects' version. Null if the source has none, or broke off.</returns>
+public delegate Task<string?> SnapshotSource<TKept>(Action<ObjectKey, TKept> add, CancellationToken cancellationToken);

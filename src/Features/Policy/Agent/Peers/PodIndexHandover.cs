@@ -1,0 +1,55 @@
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Lets the leader's successor copy the leader's pods, so that a rolling update of a large cluster makes no agent list them.</summary>
+/// <remarks>Lives on the event loop.</remarks>
+/// <param name="isSuccessor">Whether this agent still waits behind a leader. Once it does not, it needs the pods at once.</param>
+internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, AgentLog log)
+{
+    /// <summary>Enough for a leader that is listing the pods itself.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+
+    /// <inheritdoc cref="SnapshotSource{TKept}"/>
+    public async Task<string?> CopyAsync(Action<ObjectKey, WatchedPod> add, CancellationToken cancellationToken)
+    {
+        var began = time.GetTimestamp();
+        var (version, count) = ((string?)null, 0);
+        for (; isSuccessor(); await Task.Delay(RetryAfter, time, cancellationToken))
+        {
+            try
+            {
+                if (!await leader.CopyPodsAsync(Take, cancellationToken))
+                    return Abandon("the leader runs another release");
+                log.Info($"copied {count} pods from the leader in {time.GetElapsedTime(began).TotalSeconds:0.0} s");
+                return version;
+            }
+            catch (IOException e)
+            {
+                // A second response would have another version, and lack the deletions in between.
+                if (version is not null || time.GetElapsedTime(began) > Timeout)
+                    return Abandon(e.Message);
+            }
+        }
+        return null;
+
+        void Take(PodIndexLine line)
+        {
+            version = line.ResourceVersion;
+            foreach (var pod in line.Pods())
+            {
+                add(new ObjectKey(pod.Info.Namespace, pod.Info.Name), pod);
+                count++;
+            }
+        }
+    }
+
+    private string? Abandon(string why)
+    {
+        log.Info($"listing all pods, because the leader's can't be copied: {why}");
+        return null;
+    }
+}
