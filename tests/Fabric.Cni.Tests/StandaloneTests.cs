@@ -71,6 +71,26 @@ public sealed class StandaloneTests
         Assert.Equal("STATUS", (await served).Command);
     }
 
+    [SkippableFact]
+    public async Task Its_start_does_not_read_the_list_of_mounts()
+    {
+        Skip.IfNot(Environment.IsPrivilegedProcess && File.Exists("/proc/self/io"), "needs root, and the kernel's I/O accounting");
+        using var agent = new ScriptedAgent();
+        // Each recursive bind doubles the mounts. A shell's count of bytes read includes its ended children.
+        const string Script = """
+            mount -t tmpfs none "$1" && for i in 1 2 3 4 5 6 7 8; do mkdir "$1/$i" && mount --rbind "$1" "$1/$i"; done
+            wc -c </proc/self/mountinfo
+            sh -c '"$0" >/dev/null && sed -n "s/^rchar: //p" /proc/$$/io && true' "$0"
+            """;
+        var environment = CniBinary.With(CniBinary.Command("VERSION"), ("PATH", "/usr/bin:/bin"));
+
+        var run = await CniBinary.RunAsync("/usr/bin/unshare", ["--mount", "sh", "-ec", Script, CniBinary.Path, agent.Directory], environment, "{}"u8.ToArray());
+
+        Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
+        var bytes = run.Stdout.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(long.Parse).ToArray();
+        Assert.InRange(bytes[1], 1, bytes[0]);
+    }
+
     [Fact]
     public async Task Two_hundred_calls_succeed()
     {
