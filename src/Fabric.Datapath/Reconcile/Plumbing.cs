@@ -50,7 +50,8 @@ public sealed class Plumbing(NodeFold fold, Sandboxes sandboxes, PodLinkTurns li
             // A pod on a provider network receives what the LAN carries, but its packets to other nodes' pods must fit the tunnels.
             if (port.Request.Virtual is not null && fold.State.Bridge.Configured?.MtuBytes is { } tunnels && tunnels < link.MtuBytes)
                 link = link with { PathMtuBytes = tunnels };
-            var made = await links.AttachAsync(link, sandbox, until);
+            var isInBurst = fold.State.Ports.Any(other => other.Value.Stage is PortStage.Requested or PortStage.Plumbing && other.Key != attachment);
+            var made = await links.AttachAsync(link, sandbox, isInBurst, until);
             var madeAt = time.GetUtcNow();
             var there = await join(new NewLink(port, link, made, sandbox), next => step = next);
             Tell(request, new Port.Command.Plumbed(new PortEvent.AttachmentReady(

@@ -8,13 +8,15 @@ namespace Fabric.Datapath.Reconcile;
 /// A DEL may overtake an ADD. Without turns: (1) ADD asks the kernel for the veth, (2) DEL is accepted, and finds neither port nor veth, (3) the veth
 /// appears, and nobody ever removes it. Lives on the event loop.
 /// </remarks>
-public sealed class PodLinkTurns(IKernel kernel)
+public sealed class PodLinkTurns(IKernel kernel, TimeProvider time)
 {
     private readonly Dictionary<AttachmentId, Task<PodLinkMade>> _attaching = [];
+    private readonly LinkBatches _batches = new(time);
 
-    public async Task<PodLinkMade> AttachAsync(PodLinkRequest link, Sandbox sandbox, CancellationToken cancellationToken)
+    /// <param name="isInBurst">Whether other pods are being attached. A pod that comes alone does not wait.</param>
+    public async Task<PodLinkMade> AttachAsync(PodLinkRequest link, Sandbox sandbox, bool isInBurst, CancellationToken cancellationToken)
     {
-        var attaching = kernel.AttachAsync(link, sandbox, cancellationToken);
+        var attaching = CreateAsync();
         _attaching[link.Attachment] = attaching;
         try
         {
@@ -24,6 +26,13 @@ public sealed class PodLinkTurns(IKernel kernel)
         {
             if (_attaching.TryGetValue(link.Attachment, out var latest) && latest == attaching)
                 _attaching.Remove(link.Attachment);
+        }
+
+        async Task<PodLinkMade> CreateAsync()
+        {
+            if (isInBurst)
+                await _batches.JoinAsync();
+            return await kernel.AttachAsync(link, sandbox, cancellationToken);
         }
     }
 

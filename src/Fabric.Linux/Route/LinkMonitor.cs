@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Fabric.Linux.Interop;
@@ -13,7 +14,7 @@ namespace Fabric.Linux.Route;
 public sealed class LinkMonitor : IDisposable
 {
     private const uint LinkGroup = 1; // RTNLGRP_LINK
-    private const int WantedBufferBytes = 1 << 20;
+    private const int WantedBufferBytes = 1 << 20, DatagramBytes = 64 * 1024;
 
     private readonly Socket _socket;
 
@@ -45,14 +46,17 @@ public sealed class LinkMonitor : IDisposable
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
     public async IAsyncEnumerable<LinkEvent> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        var buffer = new byte[64 * 1024];
+        var probe = new byte[1];
         var events = new Queue<LinkEvent>();
         while (true)
         {
             try
             {
-                var length = await _socket.ReceiveAsync(buffer, SocketFlags.None, cancellation).ConfigureAwait(false);
-                Decode(buffer.AsSpan(0, length), events);
+                // Each new pod has a monitor that mostly waits, so it holds no buffer meanwhile.
+                await _socket.ReceiveAsync(probe, SocketFlags.Peek, cancellation).ConfigureAwait(false);
+                using var buffer = MemoryPool<byte>.Shared.Rent(DatagramBytes);
+                var length = await _socket.ReceiveAsync(buffer.Memory, SocketFlags.None, cancellation).ConfigureAwait(false);
+                Decode(buffer.Memory.Span[..length], events);
             }
             catch (SocketException exception) when (exception.SocketErrorCode == SocketError.NoBufferSpaceAvailable)
             {

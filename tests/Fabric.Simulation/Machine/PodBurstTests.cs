@@ -22,6 +22,24 @@ public sealed class PodBurstTests
     });
 
     [Fact]
+    public void Their_links_are_created_together() => Run(node =>
+    {
+        var (began, created) = (node.Run.Loop.Now, new HashSet<TimeSpan>());
+        node.Machine.Kernel.LinkDelay = _ =>
+        {
+            created.Add(node.Run.Loop.Now - began);
+            return TimeSpan.Zero;
+        };
+
+        var adds = Enumerable.Range(0, 8).Select(n => node.StartAdd(Pod(n))).ToList();
+
+        node.Until(() => adds.TrueForAll(add => add.IsCompleted), "all ADDs are answered");
+        Assert.All(adds, add => Assert.True(add.Result));
+        // The first link may be requested before the other pods have arrived, and the slowest pod may miss the batch.
+        Assert.InRange(created.Count, 1, 3);
+    });
+
+    [Fact]
     public void A_slow_link_delays_only_the_first_other_pod_and_only_briefly() => Run(node =>
     {
         node.Machine.Kernel.LinkDelay = attachment => TimeSpan.FromSeconds(attachment == Pod(0) ? 10 : 0);
