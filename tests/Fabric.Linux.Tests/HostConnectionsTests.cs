@@ -100,6 +100,23 @@ public sealed class HostConnectionsTests
         Assert.Equal(3, Known(host).Length);
     }
 
+    [SkippableFact]
+    public void Waiting_events_are_read_in_order_and_up_to_the_limit()
+    {
+        using var host = Host();
+        using var events = host.Handle.Run(ConntrackEvents.Open);
+        var ports = new List<int>();
+        for (var port = 1; port <= 100; port++)
+            Send(host, port % 2 == 0 ? Pod : PodV6, port % 2 == 0 ? Other : OtherV6, port);
+
+        int[] counts = [Read(max: 70), Read(max: 1000), Read(max: 1000)];
+
+        Assert.Equal([70, 30, 0], counts);
+        Assert.Equal(Enumerable.Range(1, 100), ports);
+
+        int Read(int max) => events.Read(created => ports.Add(created.Entry.Original.DestinationPort), _ => Assert.Fail("nothing has ended"), max);
+    }
+
     /// <summary>A host that tracks connections and translates a Service's address to the pod's, as kube-proxy does.</summary>
     private static ScratchNamespace Host()
     {

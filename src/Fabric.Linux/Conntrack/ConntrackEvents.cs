@@ -14,8 +14,11 @@ public sealed class ConntrackEvents : IDisposable
     /// <summary>The kernel doubles it, and charges about 1 KiB for each waiting event.</summary>
     private const int BufferBytes = 32 << 20;
 
+    /// <summary>Each event is a datagram of a few hundred bytes. A system call for each would cost more than parsing it.</summary>
+    private const int EventsPerCall = 32, MaxEventBytes = 4096;
+
     private readonly NetlinkSocket _socket;
-    private readonly byte[] _buffer = new byte[8192];
+    private readonly byte[] _buffer = new byte[EventsPerCall * MaxEventBytes];
 
     private ConntrackEvents(NetlinkSocket socket) => _socket = socket;
 
@@ -70,15 +73,24 @@ public sealed class ConntrackEvents : IDisposable
     {
         ArgumentNullException.ThrowIfNull(created);
         ArgumentNullException.ThrowIfNull(destroyed);
+        Span<int> lengths = stackalloc int[EventsPerCall];
         var count = 0;
-        for (; count < max && _socket.Receive(_buffer, Libc.MsgDontWait, "read conntrack events") is >= 0 and var length; count++)
+        while (count < max)
         {
-            var messages = new NetlinkMessages(_buffer.AsSpan(0, length));
-            while (messages.Next())
+            var wanted = Math.Min(EventsPerCall, max - count);
+            var received = _socket.ReceiveWaiting(_buffer.AsSpan(0, wanted * MaxEventBytes), lengths[..wanted], "read conntrack events");
+            for (var i = 0; i < received; i++)
             {
-                if (ConntrackMessage.Read(messages.Body) is { } report)
-                    (messages.Type == ConntrackMessage.Delete ? destroyed : created)(report);
+                var messages = new NetlinkMessages(_buffer.AsSpan(i * MaxEventBytes, lengths[i]));
+                while (messages.Next())
+                {
+                    if (ConntrackMessage.Read(messages.Body) is { } report)
+                        (messages.Type == ConntrackMessage.Delete ? destroyed : created)(report);
+                }
             }
+            count += received;
+            if (received < wanted)
+                break;
         }
         return count;
     }

@@ -48,6 +48,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "recvmsg", SetLastError = true)]
     public static partial nint ReceiveMessage(SafeHandle socket, MessageHeader* message, int flags);
 
+    [LibraryImport("libc", EntryPoint = "recvmmsg", SetLastError = true)]
+    public static partial int ReceiveMessages(SafeHandle socket, ReceivedHeader* messages, uint count, int flags, void* timeout);
+
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
     public static partial int Ioctl(SafeHandle descriptor, nuint request, void* argument);
 
@@ -101,6 +104,14 @@ internal static unsafe partial class Libc
         public void* Control;
         public nuint ControlLength;
         public int Flags;
+    }
+
+    /// <summary><c>struct mmsghdr</c> (recvmmsg(2)).</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    public struct ReceivedHeader
+    {
+        public MessageHeader Header;
+        public uint Length;
     }
 
     /// <summary>The fields of <c>struct statx</c> (256 bytes, statx(2)) that identify a file.</summary>

@@ -239,8 +239,38 @@ public sealed class NetlinkSocket : IDisposable
         }
     }
 
+    /// <summary>Takes waiting datagrams with one system call, and does not wait for any.</summary>
+    /// <param name="buffer">Divided into equal parts, one for each datagram.</param>
+    /// <param name="lengths">Gets each datagram's length; 0 for one that is not from the kernel.</param>
+    /// <returns>The number of datagrams.</returns>
+    internal unsafe int ReceiveWaiting(Span<byte> buffer, Span<int> lengths, string operation)
+    {
+        var (max, partBytes) = (lengths.Length, buffer.Length / lengths.Length);
+        var headers = stackalloc Libc.ReceivedHeader[max];
+        var vectors = stackalloc Libc.IoVector[max];
+        var senders = stackalloc SocketAddress[max];
+        fixed (byte* data = buffer)
+        {
+            for (var i = 0; i < max; i++)
+            {
+                vectors[i] = new Libc.IoVector { Base = data + i * partBytes, Length = (nuint)partBytes };
+                headers[i].Header = new() { Name = senders + i, NameLength = (uint)sizeof(SocketAddress), Vectors = vectors + i, VectorCount = 1 };
+            }
+            var count = Libc.ReceiveMessages(Handle, headers, (uint)max, Libc.MsgDontWait | Libc.MsgTrunc, null);
+            if (count < 0 && Marshal.GetLastPInvokeError() is var errno and not (Errno.Again or Errno.Interrupted))
+                throw new NetlinkException(operation, errno, "reading the netlink socket failed");
+            for (var i = 0; i < count; i++)
+            {
+                if (headers[i].Length > partBytes)
+                    throw new NetlinkException(operation, Errno.BadMessage, $"a message has {headers[i].Length} bytes, too many for the buffer");
+                lengths[i] = senders[i].PortId == 0 ? (int)headers[i].Length : 0;
+            }
+            return Math.Max(count, 0);
+        }
+    }
+
     /// <returns>The datagram's length, or -1 when there is none.</returns>
-    internal unsafe int Receive(byte[] buffer, int flags, string operation)
+    private unsafe int Receive(byte[] buffer, int flags, string operation)
     {
         fixed (byte* data = buffer)
         {

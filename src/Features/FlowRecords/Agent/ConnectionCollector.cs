@@ -8,11 +8,6 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Reads the three sources of connections, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
-    /// <summary>The maximum share of time spent on listings, without and with a waiting query.</summary>
-    private const double Share = 0.02, ShareOfQueries = 0.1;
-
-    private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
-
     private (long At, TimeSpan Took)? _kernelListed, _userspaceListed;
     private (DateTimeOffset Kernel, DateTimeOffset Userspace) _listedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
 
@@ -39,7 +34,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
             // The userspace datapath needs the kernel's table only for the endpoints of kube-proxy's Services.
             Fault = isUserspace ? Fault : $"the kernel's connections can't be read; load nf_conntrack_netlink: {e.Message}";
         }
-        if (IsDue(_userspaceListed, s_withoutEvents, isQuery))
+        if (IsDue(_userspaceListed, hasEvents: false, isQuery))
         {
             var began = time.GetTimestamp();
             _listedAt.Userspace = time.GetUtcNow();
@@ -53,7 +48,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     private int ReadKernel(NodeState state, bool isQuery)
     {
         var events = kernel.ReadEvents();
-        if (!IsDue(_kernelListed, kernel.HasEvents ? s_withEvents : s_withoutEvents, isQuery))
+        if (!IsDue(_kernelListed, kernel.HasEvents, isQuery))
             return events;
         var (began, isBaseline) = (time.GetTimestamp(), _kernelListed is null && !state.Ports.IsEmpty);
         (_kernelListed, _listedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
@@ -77,6 +72,6 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         }
     }
 
-    private bool IsDue((long At, TimeSpan Took)? last, TimeSpan interval, bool isQuery) => last is not var (at, took)
-        || time.GetElapsedTime(at) is var passed && (isQuery ? passed >= took / ShareOfQueries : passed >= interval && passed >= took / Share);
+    private bool IsDue((long At, TimeSpan Took)? last, bool hasEvents, bool isQuery) =>
+        last is not var (at, took) || time.GetElapsedTime(at) >= ListingSchedule.Interval(took, hasEvents, isQuery);
 }

@@ -1,0 +1,26 @@
+namespace Fabric.FlowRecords.Agent;
+
+/// <summary>How often conntrack is listed. A listing takes longer the more entries there are.</summary>
+internal static class ListingSchedule
+{
+    /// <summary>The maximum share of time spent on listings, without and with a waiting query.</summary>
+    private const double MaxShare = 0.02, MaxShareOfQueries = 0.1;
+
+    /// <summary>Events count every connection, and most entries of a large table have ended and are about to send their totals.</summary>
+    private const double ShareWithEvents = 0.005;
+
+    private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);
+
+    /// <summary>Records are summed by the minute, so a long connection should be seen in each.</summary>
+    private static readonly TimeSpan s_resolution = TimeSpan.FromMinutes(1);
+
+    /// <summary>The time from the beginning of one listing to the next.</summary>
+    /// <param name="took">How long the last one took.</param>
+    /// <param name="isQuery">Whether a query waits for the latest counts.</param>
+    public static TimeSpan Interval(TimeSpan took, bool hasEvents, bool isQuery) => isQuery ? took / MaxShareOfQueries
+        : Longer(took / MaxShare, hasEvents ? Shorter(Longer(s_withEvents, took / ShareWithEvents), s_resolution) : s_withoutEvents);
+
+    private static TimeSpan Longer(TimeSpan a, TimeSpan b) => a > b ? a : b;
+
+    private static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}
