@@ -49,7 +49,7 @@ internal static class AttachBenchmark
         Results results, PodNamespaces pods, FabricNode fabric, ReferenceNode reference, RawNode raw, int there, int rounds)
     {
         Samples add = new(), check = new(), del = new(), refAdd = new(), refCheck = new(), refDel = new(), binary = new();
-        Samples netlink = new(), port = new(), flow = new(), first = new();
+        Samples netlink = new(), port = new(), flow = new();
         var profile = new AddProfile();
         for (var round = -3; round < rounds; round++)
         {
@@ -70,8 +70,6 @@ internal static class AttachBenchmark
             pods.GiveBack(mine);
             pods.GiveBack(theirs);
             pods.GiveBack(bare);
-            if (round == -3)
-                first.Add(added);
             // The first rounds of each number warm caches on every side.
             if (round < 0)
                 continue;
@@ -97,10 +95,26 @@ internal static class AttachBenchmark
             + $"flow {flow.Median.TotalMilliseconds:0.00}, binary {binary.Median.TotalMilliseconds:0.00}");
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the reference", add, refAdd, Reference, there == 0 ? 0.95 : null));
         results.Add(ResultRow.Times($"CNI ADD, {there} pods, against the floors", add, floor, Floors, there switch { < 100 => 1.2, < 250 => 0.9, _ => 0.8 }));
-        if (there == 0)
-            results.Add(ResultRow.Times("first ADD after the agent's start", first, add, "the median of the later ones", 2));
         await profile.ReportAsync(results, fabric, there);
+        if (there == 0)
+            results.Add(ResultRow.Times("first ADD after the agent's start", FirstAdds(pods, fabric, Math.Max(1, rounds / 4)), add, "the median of the later ones", 2));
         results.Add(ResultRow.Times($"CNI CHECK, {there} pods", check, refCheck, Reference, null));
         results.Add(ResultRow.Times($"CNI DEL, {there} pods", del, refDel, Reference, there == 0 ? 0.25 : null));
+    }
+
+    /// <summary>An ADD may meet the rest of the agent's start, so one sample says little.</summary>
+    private static Samples FirstAdds(PodNamespaces pods, FabricNode fabric, int starts)
+    {
+        var samples = new Samples();
+        for (var start = 0; start < starts; start++)
+        {
+            var pod = pods.Take();
+            fabric.KillAgent();
+            fabric.StartAgent();
+            samples.Add(fabric.Cni.Add($"first{start}", pod));
+            fabric.Cni.Del($"first{start}", pod);
+            pods.GiveBack(pod);
+        }
+        return samples;
     }
 }

@@ -41,10 +41,15 @@ internal static class BurstBenchmark
         // Taken first, so that both sides find all their namespaces made.
         LabNamespace[] mine = [.. Enumerable.Range(0, Pods).Select(_ => pods.Take())];
         LabNamespace[] bare = [.. Enumerable.Range(0, Pods).Select(_ => pods.Take())];
-        Samples total = new(), each = new(), floor = new();
+        Samples total = new(), each = new(), floor = new(), agent = new(), ovs = new();
+        using var vswitchd = Process.GetProcessById(fabric.Node.Ovs.VswitchdPid!.Value);
         for (var round = -1; round < rounds; round++)
         {
+            var before = Used();
             var adds = AddAll(fabric, mine, round, out var elapsed);
+            var after = Used();
+            // The new links keep Open vSwitch busy for a moment, which would slow the floor down.
+            await Task.Delay(Scale.Seconds(2));
             var least = await FloorAsync(raw, program, fabric.Calls("pass-through"), bare);
             Parallel.For(0, Pods, new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
                 i => fabric.Cni.Del($"burst{round + 1}-{i}", mine[i]));
@@ -55,12 +60,22 @@ internal static class BurstBenchmark
                 continue;
             total.Add(elapsed);
             floor.Add(least);
+            agent.Add(after.Agent - before.Agent);
+            ovs.Add(after.Ovs - before.Ovs);
             foreach (var add in adds)
                 each.Add(add);
         }
         results.Add(ResultRow.Times($"{Pods} pods attached, {Parallelism} in parallel", total, floor,
             "one OVSDB transaction of 100 ports + 100 raw netlink attaches + 100 runs of a C pass-through, one after the other", 1.4));
         results.Add(new ResultRow("  p99 of one ADD in it", "ms", each.P99.TotalMilliseconds, null, null, "", 300));
+        results.Add(new ResultRow("  processor time of the agent", "ms", agent.Median.TotalMilliseconds, null, null, "", null));
+        results.Add(new ResultRow("  processor time of ovs-vswitchd", "ms", ovs.Median.TotalMilliseconds, null, null, "", null));
+
+        (TimeSpan Agent, TimeSpan Ovs) Used()
+        {
+            vswitchd.Refresh();
+            return (fabric.Agent.ProcessorTime, vswitchd.TotalProcessorTime);
+        }
     }
 
     private static TimeSpan[] AddAll(FabricNode fabric, LabNamespace[] pods, int round, out TimeSpan elapsed)
