@@ -34,7 +34,7 @@ public sealed class NodeTopology
         for (long? next = shorter?.Start ?? 0; next is { } start; shorter = null)
         {
             next = await history.FindSnapshotAsync(start + 1, cancellationToken) is { } snapshot && snapshot <= last ? snapshot : null;
-            intervals.Add(await SnapshotInterval.ScanAsync(history, start, next ?? last, shorter, cancellationToken));
+            intervals.Add(await SnapshotInterval.ScanAsync(history, decoder, start, next ?? last, shorter, cancellationToken));
         }
         return new NodeTopology(history, decoder, [.. intervals]);
     }

@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Entities;
 using Fabric.Messages;
 
@@ -10,7 +11,8 @@ namespace Fabric.History;
 /// <summary>An index of the events between two snapshots, for <see cref="NodeTopology"/>.</summary>
 /// <remarks>
 /// Most events belong to attachments that were requested in the interval. Each of these is folded alone, and only for a moment at which it exists.
-/// All other events are folded in order, starting from the snapshot. Any thread: the caches hold immutable values, so a race only repeats work.
+/// Copies of the cluster's members, pod CIDRs and mesh change only the node's position in these streams, so the last one of each is enough. All other events
+/// are folded in order, starting from the snapshot. Any thread: the caches hold immutable values, so a race only repeats work.
 /// </remarks>
 internal sealed class SnapshotInterval
 {
@@ -22,6 +24,9 @@ internal sealed class SnapshotInterval
     private readonly List<JournalSecond> _seconds = [];
     private readonly List<Attachment> _attachments = [];
     private readonly List<long> _others = [];
+
+    /// <summary>For each stream of which only the position counts, its copies. They are most of a large cluster's events.</summary>
+    private readonly List<List<long>> _copies = [];
 
     /// <summary>The states after 0, 16, 32 … of <see cref="_others"/>.</summary>
     private NodeState?[] _checkpoints = [];
@@ -35,13 +40,24 @@ internal sealed class SnapshotInterval
 
     /// <param name="shorter">An earlier scan from the same start, whose caches stay valid.</param>
     public static async Task<SnapshotInterval> ScanAsync(
-        NodeHistory history, long start, long through, SnapshotInterval? shorter, CancellationToken cancellationToken)
+        NodeHistory history, SharedDecoder decoder, long start, long through, SnapshotInterval? shorter, CancellationToken cancellationToken)
     {
-        var (interval, existing) = (new SnapshotInterval(start), new Dictionary<long, Attachment>());
-        await history.ScanAsync(start + 1, through, header => interval.Add(header, existing), cancellationToken);
+        var (interval, existing, copies) = (new SnapshotInterval(start), new Dictionary<long, Attachment>(), new Dictionary<long, List<long>>());
+        await history.ScanAsync(start + 1, through, header => interval.Add(header, existing, copies), cancellationToken);
+        var firsts = await history.ReadEachAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
+        foreach (var (index, stream) in copies.Values.Index())
+        {
+            // Earlier formats store a feature's events as copies too.
+            if (firsts is { } read && decoder.Decode(read[index]) is ClusterEventObserved
+                { Source.Kind: Membership.PersistenceKind or PodCidr.PersistenceKind or VtepMesh.PersistenceKind })
+                interval._copies.Add(stream);
+            else
+                interval._others.AddRange(stream);
+        }
+        interval._others.Sort();
         interval._checkpoints = new NodeState?[interval._others.Count / CheckpointEvery + 1];
         // Retention may have dropped events since, and the positions would differ.
-        if (shorter is not null && start >= history.Horizon.DroppedThrough)
+        if (shorter is not null && firsts is not null && start >= history.Horizon.DroppedThrough)
         {
             Array.Copy(shorter._checkpoints, interval._checkpoints, Math.Min(shorter._checkpoints.Length, interval._checkpoints.Length));
             foreach (var (old, now) in shorter._attachments.Zip(interval._attachments))
@@ -56,13 +72,22 @@ internal sealed class SnapshotInterval
         var existing = _attachments.Where(a => a.Events[0] <= through && through < a.DetachedAt)
             .Select(a => (Attachment: a, Count: CountThrough(a.Events, through), a.Cached)).ToArray();
         long[] missing = [.. existing.Where(a => a.Cached?.Count != a.Count).SelectMany(a => a.Attachment.Events.Take(a.Count))];
+        long[] lastCopies = [.. _copies.Where(stream => stream[0] <= through).Select(stream => stream[CountThrough(stream, through) - 1])];
         if (await OthersAsync(history, decoder, CountThrough(_others, through), cancellationToken) is not { } state
+            || await history.ReadEachAsync(lastCopies, cancellationToken) is not { } copies
             || await history.ReadEachAsync(missing, cancellationToken) is not { } events)
         {
             return null;
         }
         var (ports, next) = (state.Ports.ToBuilder(), 0);
         var (ordering, hlc) = (state.Ordering, state.Hlc);
+        foreach (var copy in copies)
+        {
+            if (decoder.Decode(copy) is { } known)
+                state = state.Apply(copy, known);
+            if (copy.Ordering > ordering)
+                (ordering, hlc) = (copy.Ordering, copy.Hlc);
+        }
         foreach (var (attachment, count, cached) in existing)
         {
             var folded = cached;
@@ -78,7 +103,7 @@ internal sealed class SnapshotInterval
         return state with { Ports = ports.ToImmutable(), Ordering = ordering, Hlc = hlc };
     }
 
-    private void Add(EventHeader header, Dictionary<long, Attachment> existing)
+    private void Add(EventHeader header, Dictionary<long, Attachment> existing, Dictionary<long, List<long>> copies)
     {
         var end = (header.Hlc.UnixMilliseconds + 999) / 1000;
         if (CollectionsMarshal.AsSpan(_seconds) is [.., var second] && second.End == end)
@@ -90,7 +115,9 @@ internal sealed class SnapshotInterval
         // A port accepts a request only while it is absent, so nothing before the request matters.
         if (name == "attachment-requested" && !existing.ContainsKey(header.Stream))
             _attachments.Add(existing[header.Stream] = new Attachment());
-        if (name == "detached" && existing.Remove(header.Stream, out var detached))
+        if (name == "cluster-event-observed")
+            (CollectionsMarshal.GetValueRefOrAddDefault(copies, header.Stream, out _) ??= []).Add(header.Ordering);
+        else if (name == "detached" && existing.Remove(header.Stream, out var detached))
             detached.DetachedAt = header.Ordering;
         else
             (existing.GetValueOrDefault(header.Stream)?.Events ?? _others).Add(header.Ordering);
