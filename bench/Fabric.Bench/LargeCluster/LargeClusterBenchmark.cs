@@ -14,6 +14,9 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
 
     private static readonly TimeSpan Often = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>The manual's <c>agent.minReadySeconds</c> for large clusters.</summary>
+    private static readonly TimeSpan MinReady = Scale.Seconds(30);
+
     /// <summary>By then an agent has noticed what has happened, and released the memory that it needed meanwhile.</summary>
     private TimeSpan Settled => Scale.Seconds(Math.Min(75, rounds * 5));
 
@@ -161,7 +164,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
             var ready = await ReadyAsync(node);
             if (node == cluster.Client)
                 Add("a client restarts, until it is ready", "s", ready.TotalSeconds);
-            await Task.Delay(Scale.Seconds(5));
+            await Task.Delay(MinReady);
         }
     }
 

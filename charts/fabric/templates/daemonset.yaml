@@ -11,7 +11,7 @@ spec:
   updateStrategy:
     {{- include "fabric.updateStrategy" .Values.agent.updateStrategy | nindent 4 }}
   # The time in which a ready agent updates its NodeNetwork.
-  minReadySeconds: 2
+  minReadySeconds: {{ max 2 (.Values.agent.minReadySeconds | default 2) }}
   template:
     metadata:
       labels:

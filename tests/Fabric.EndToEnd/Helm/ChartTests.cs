@@ -109,6 +109,13 @@ public sealed class ChartTests
         }
     }
 
+    [SkippableTheory]
+    [InlineData("30", 30)]
+    [InlineData("1", 2)]
+    [InlineData("null", 2)]
+    public void The_pause_between_the_rounds_of_a_rollout_can_be_raised(string value, int seconds) =>
+        Assert.Equal($"{seconds}", $"{One(Render($"agent: {{minReadySeconds: {value}}}"), "DaemonSet", "fabric-node")["spec"]!["minReadySeconds"]}");
+
     /// <summary>Most also run on a cluster, but those for other plugins' nodes can't.</summary>
     [SkippableFact]
     public void The_chart_takes_the_values_of_each_command_in_the_manual_and_no_upgrade_waits_for_OnDelete()
