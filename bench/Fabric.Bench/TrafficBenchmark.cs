@@ -37,7 +37,12 @@ internal static class TrafficBenchmark
             Results.Progress($"  {loss!["description"]}");
         return Task.CompletedTask;
 
-        static double Turn(PodPair pair) => Enumerable.Range(0, Seconds).Average(_ => pair.Connect(Rate));
+        static double Turn(PodPair pair)
+        {
+            var rates = Enumerable.Range(0, Seconds).Select(_ => pair.Connect(Rate)).ToArray();
+            Results.Progress($"  connections in each second: {string.Join(' ', rates.Select(rate => $"{rate:0}"))}");
+            return rates.Average();
+        }
     }
 
     private static PodPair PairOn(FabricNode node)
