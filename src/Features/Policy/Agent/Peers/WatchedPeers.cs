@@ -27,30 +27,10 @@ internal sealed partial class WatchedPeers(
     private bool _knowsNodes;
 
     /// <summary>Whether to watch the cluster's objects.</summary>
-    public bool IsWatching
-    {
-        get;
-        set
-        {
-            if (field == value)
-                return;
-            field = value;
-            _follows.Raise();
-        }
-    } = true;
+    public bool IsWatching { get; set => Set(ref field, value); } = true;
 
     /// <summary>Whether to watch the pods even if no followed selector needs them.</summary>
-    public bool KeepsPods
-    {
-        get;
-        set
-        {
-            if (field == value)
-                return;
-            field = value;
-            _follows.Raise();
-        }
-    }
+    public bool KeepsPods { get; set => Set(ref field, value); }
 
     /// <summary>Tried before the pods are listed.</summary>
     public SnapshotSource<WatchedPod>? CopyPods { get; set; }
@@ -126,6 +106,14 @@ internal sealed partial class WatchedPeers(
                 WatchAsync(IsOfEndpoints, Endpoints, isKnown => _knowsEndpoints = isKnown, key => Take(key, (OutsideEndpoints?)null), term),
                 WatchAsync(s => s == PeerSelector.ServiceAddresses, Addresses, isKnown => _knowsAddresses = isKnown, key => Take(key, []), term),
             ], cancellationToken);
+    }
+
+    private void Set(ref bool setting, bool value)
+    {
+        if (setting == value)
+            return;
+        setting = value;
+        _follows.Raise();
     }
 
     /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
