@@ -118,6 +118,9 @@ internal static class ActionReader
             case NiciraAction.CheckPacketLarger:
                 var (frameBytes, bit) = (r.U16(), r.U16());
                 return OxmRegistry.Find(r.U32()) is { } target ? new CheckPacketLargerAction(frameBytes, new Subfield(target, bit, 1)) : null;
+            case NiciraAction.Controller:
+            case NiciraAction.Controller2:
+                return ControllerAction.Read(subtype, ref r);
             case NiciraAction.Learn:
                 return LearnAction.Read(ref r);
             case NiciraAction.Conjunction:

@@ -11,6 +11,7 @@ internal static class MessageWriter
     private const uint NoBuffer = 0xffff_ffff;
     private const uint CtFlushSubtype = 32;
     private const uint CtFlushZoneSubtype = 29;
+    private const uint SetControllerIdSubtype = 20;
 
     /// <summary>A message without a body.</summary>
     internal static void Empty(WireWriter w, MessageType type, uint xid) => End(w, Begin(w, type, xid));
@@ -36,13 +37,21 @@ internal static class MessageWriter
         End(w, start);
     }
 
+    internal static void SetControllerId(WireWriter w, ushort id, uint xid)
+    {
+        var start = BeginNicira(w, SetControllerIdSubtype, xid);
+        w.Zero(6);
+        w.U16(id);
+        End(w, start);
+    }
+
     internal static void PacketOut(WireWriter w, PacketOut packet, uint xid)
     {
         var start = Begin(w, MessageType.PacketOut, xid);
         w.U32(NoBuffer);
         var length = w.Length;
         w.Zero(4);
-        Match(w, OpenFlow.Match.Any.InPort(OfPort.Controller));
+        Match(w, OpenFlow.Match.Any.InPort(packet.InPort));
         var actions = w.Length;
         foreach (var action in packet.Actions) action.WriteTo(w);
         w.SetU16(length, w.Length - actions);

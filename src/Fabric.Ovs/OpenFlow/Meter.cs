@@ -11,6 +11,12 @@ public sealed record Meter(uint Id, uint RateKilobits, uint BurstKilobits)
     /// <summary>The meter of all packets that flows send to the controller (OFPM_CONTROLLER). No flow names it, so none goes with it.</summary>
     public const uint Controller = 0xffff_fffe;
 
+    /// <summary>
+    /// The largest safe burst of a meter for packet-ins; no larger packet passes it. For a reassembled datagram of nearly 64 KiB, Open vSwitch overflows
+    /// the message's length, which breaks the connection.
+    /// </summary>
+    public const uint MaxControllerBurstKilobits = 500;
+
     private const int HeaderLength = 8, BandLength = 16;
     private const ushort Kilobits = 1, Burst = 4, Statistics = 8, DropBand = 1;
 

@@ -22,6 +22,10 @@ public sealed partial class OpenFlowConnection
         return ConfigureAsync("receive packets", cancellationToken);
     }
 
+    /// <summary>From now on the connection gets the packets of a <see cref="ControllerAction"/> with this id, and no others. It has its own queue.</summary>
+    public Task SetControllerIdAsync(ushort id, CancellationToken cancellationToken = default) =>
+        WithBarrierAsync("set the controller id", (w, xid) => MessageWriter.SetControllerId(w, id, xid), cancellationToken);
+
     /// <summary>Completes when Open vSwitch has applied the packet's actions.</summary>
     public Task SendPacketAsync(PacketOut packet, CancellationToken cancellationToken = default)
     {

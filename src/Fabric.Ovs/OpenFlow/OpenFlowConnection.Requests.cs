@@ -35,16 +35,24 @@ public sealed partial class OpenFlowConnection
     /// effect when another one is; the error names the first refused change.
     /// </summary>
     /// <exception cref="OpenFlowException">A change was refused, or the connection failed.</exception>
-    public async Task ApplyAsync(IReadOnlyList<FlowMod> mods, CancellationToken cancellationToken = default)
+    public Task ApplyAsync(IReadOnlyList<FlowMod> mods, CancellationToken cancellationToken = default) => ApplyAsync(mods, [], cancellationToken);
+
+    /// <summary>Applies the changes, and then sends the packets, in one round trip. The packets are sent even if a change is refused.</summary>
+    /// <exception cref="OpenFlowException">A change or a packet was refused, or the connection failed.</exception>
+    public async Task ApplyAsync(IReadOnlyList<FlowMod> mods, IReadOnlyList<PacketOut> packets, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(mods);
-        if (mods.Count == 0) return;
-        var first = _channel.TakeXids(mods.Count + 1);
-        var message = new WireWriter(64 + 160 * mods.Count);
+        ArgumentNullException.ThrowIfNull(packets);
+        var count = mods.Count + packets.Count;
+        if (count == 0) return;
+
+        var first = _channel.TakeXids(count + 1);
+        var message = new WireWriter(64 + 160 * count);
         for (var i = 0; i < mods.Count; i++) MessageWriter.FlowMod(message, mods[i], first + (uint)i);
-        MessageWriter.Empty(message, MessageType.BarrierRequest, first + (uint)mods.Count);
-        var request = new SimpleRequest(
-            first, mods.Count + 1, "flow_mod", place => place < mods.Count ? mods[place] : null, BarrierReply);
+        for (var i = 0; i < packets.Count; i++) MessageWriter.PacketOut(message, packets[i], first + (uint)(mods.Count + i));
+        MessageWriter.Empty(message, MessageType.BarrierRequest, first + (uint)count);
+
+        var request = new SimpleRequest(first, count + 1, "flow_mod", place => place < mods.Count ? mods[place] : null, BarrierReply);
         await _channel.SendAndWaitAsync([message], request, "flow_mod", cancellationToken).ConfigureAwait(false);
     }
 
@@ -154,7 +162,7 @@ public sealed partial class OpenFlowConnection
         WithBarrierAsync("delete group", (w, xid) => GroupMod.Delete(group).WriteTo(w, xid), cancellationToken);
 
     private volatile Action? _flowsChanged;
-    private byte? _unwatched;
+    private Func<byte, ulong, bool>? _isUnwatched;
 
     /// <summary>
     /// Calls <paramref name="changed"/> when anybody but this connection has added, changed or removed flows, and when flows have expired: from the
@@ -167,10 +175,16 @@ public sealed partial class OpenFlowConnection
     /// <inheritdoc cref="MonitorFlowsAsync(Action, CancellationToken)"/>
     /// <param name="changed">Runs on the receive loop, so it must return at once. One call may stand for several changes.</param>
     /// <param name="exceptIn">A table that does not count, such as one in which the switch itself adds flows by <see cref="LearnAction"/>.</param>
-    public async Task MonitorFlowsAsync(Action changed, byte? exceptIn, CancellationToken cancellationToken = default)
+    public Task MonitorFlowsAsync(Action changed, byte? exceptIn, CancellationToken cancellationToken = default) =>
+        MonitorFlowsExceptAsync(changed, (table, _) => table == exceptIn, cancellationToken);
+
+    /// <inheritdoc cref="MonitorFlowsAsync(Action, CancellationToken)"/>
+    /// <param name="changed">Runs on the receive loop, so it must return at once. One call may stand for several changes.</param>
+    /// <param name="isUnwatched">Selects the flows that do not count, by table and cookie. Runs on the receive loop.</param>
+    public async Task MonitorFlowsExceptAsync(Action changed, Func<byte, ulong, bool> isUnwatched, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(changed);
-        _unwatched = exceptIn;
+        _isUnwatched = isUnwatched;
         if (Interlocked.Exchange(ref _flowsChanged, changed) is not null) return;
         try
         {
@@ -192,6 +206,6 @@ public sealed partial class OpenFlowConnection
         if (type == MessageType.PacketIn) _packetReceived?.Invoke(PacketIn.Read(body));
         if (_flowsChanged is not { } changed || type != MessageType.MultipartReply) return;
         var r = new WireReader(body);
-        if ((MultipartType)r.U16() == MultipartType.FlowMonitor && ReplyReader.TellsOfOthers(body[8..], _unwatched)) changed();
+        if ((MultipartType)r.U16() == MultipartType.FlowMonitor && ReplyReader.TellsOfOthers(body[8..], _isUnwatched!)) changed();
     }
 }

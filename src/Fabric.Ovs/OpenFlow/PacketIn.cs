@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>A packet that a flow sent to the controller (OpenFlow 1.5.1, 7.4.1), without its bytes.</summary>
+/// <summary>A packet that a flow sent to the controller (OpenFlow 1.5.1, 7.4.1).</summary>
 /// <param name="Table">The flow's table.</param>
 /// <param name="Cookie">The flow's cookie.</param>
 /// <param name="Metadata">
@@ -12,6 +12,9 @@ public sealed record PacketIn(byte Table, ulong Cookie, Match Metadata)
     /// <summary>The length of the whole frame in bytes.</summary>
     public int Length { get; init; }
 
+    /// <summary>The Ethernet frame.</summary>
+    public ReadOnlyMemory<byte> Frame { get; init; }
+
     internal static PacketIn Read(ReadOnlySpan<byte> body)
     {
         var r = new WireReader(body);
@@ -20,6 +23,8 @@ public sealed record PacketIn(byte Table, ulong Cookie, Match Metadata)
         var length = r.U16();
         // Why it was sent.
         r.Skip(1);
-        return new PacketIn(r.U8(), r.U64(), MatchReader.Read(ref r)) { Length = length };
+        var (table, cookie, metadata) = (r.U8(), r.U64(), MatchReader.Read(ref r));
+        r.Skip(Math.Min(2, r.Remaining));
+        return new PacketIn(table, cookie, metadata) { Length = length, Frame = r.Take(r.Remaining).ToArray() };
     }
 }

@@ -45,16 +45,17 @@ internal static class ReplyReader
     /// <summary>
     /// Whether an update of a flow monitor reports changes that were not made by this connection (ofp_flow_update_header; OpenFlow 1.5.1, 7.3.5.18).
     /// </summary>
-    /// <param name="exceptIn">A table whose changes do not count.</param>
-    internal static bool TellsOfOthers(ReadOnlySpan<byte> body, byte? exceptIn)
+    /// <param name="isUnwatched">Selects the flows that do not count, by table and cookie.</param>
+    internal static bool TellsOfOthers(ReadOnlySpan<byte> body, Func<byte, ulong, bool> isUnwatched)
     {
         const ushort abbreviated = 4;
+        const int cookieAt = 16, fullLength = 24;
         while (body.Length > 0)
         {
             var r = new WireReader(body);
             var length = r.U16();
             if (length < 8 || length > body.Length) throw OpenFlowException.Malformed($"flow update of length {length}");
-            if (r.U16() != abbreviated && r.U8() != exceptIn) return true;
+            if (r.U16() != abbreviated && (length < fullLength || !isUnwatched(r.U8(), new WireReader(body[cookieAt..]).U64()))) return true;
             body = body[length..];
         }
 

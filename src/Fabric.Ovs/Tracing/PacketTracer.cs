@@ -68,6 +68,9 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
                 case OutputAction output:
                     Send(output.Port, flow, packet);
                     break;
+                case ControllerAction controller:
+                    _notes.Add($"a copy goes to controller {controller.Id}");
+                    break;
                 case OutputFieldAction output:
                     var number = packet[output.Source];
                     if (number <= ushort.MaxValue) Send(OfPort.FromUInt16((ushort)number), flow, packet);

@@ -170,6 +170,7 @@ internal sealed class FlowGenerator(int seed)
         10 => FlowAction.Move(Register()[0, 15], Register()[16, 31]),
         11 => FlowAction.Resubmit((byte)_random.Next(255)),
         12 => new ResubmitAction((uint)_random.Next(1, 0xfe00), (byte)_random.Next(256), false),
+        13 when One(2) => new ControllerAction((ushort)_random.Next(1, 0x1_0000)),
         13 => FlowAction.CtClear,
         14 => FlowAction.Note([1, 2, (byte)_random.Next(256)]),
         15 when match.Find(OxmField.EthType)?.Value == 0x800 => Track(ipv4: true),

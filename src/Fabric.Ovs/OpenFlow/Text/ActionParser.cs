@@ -28,6 +28,7 @@ internal static class ActionParser
                 : FlowAction.Output(FieldNames.ReadSubfield(Needed(term, argument))),
             "CONTROLLER" or "controller" when NumberText.TryRead(argument, out var length) && length <= ushort.MaxValue =>
                 new OutputAction(OfPort.Controller, (ushort)length),
+            "controller" when ReadController(argument) is { } controller => controller,
             "set_field" => ReadSetField(term, argument),
             "load" => ReadLoad(term, argument),
             "move" => ReadMove(term, argument),
@@ -86,6 +87,14 @@ internal static class ActionParser
     private static CheckPacketLargerAction ReadCheckPacketLarger(string term) => term[CheckPacketLarger.Length..].Split(")->") is [var length, var target]
         ? new CheckPacketLargerAction((ushort)NumberText.Read(length, ushort.MaxValue, term), FieldNames.ReadSubfield(target))
         : throw new FormatException($"'{term}' is not check_pkt_larger(BYTES)->FIELD[BIT]");
+
+    private static ControllerAction? ReadController(string? argument) => argument?.Split(',', '=') switch
+    {
+        ["id", var id] => new((ushort)NumberText.Read(id, ushort.MaxValue, "id")),
+        ["id", var id, "meter_id", var meter] =>
+            new((ushort)NumberText.Read(id, ushort.MaxValue, "id"), (uint)NumberText.Read(meter, uint.MaxValue, "meter_id")),
+        _ => null,
+    };
 
     private static ResubmitAction ReadResubmit(string term, string? argument)
     {
