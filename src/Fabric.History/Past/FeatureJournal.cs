@@ -1,3 +1,4 @@
+using System.Buffers;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -21,11 +22,24 @@ public abstract class FeatureJournal : IContribution
     /// <summary>The stream whose snapshots are the fold over all events.</summary>
     public abstract PersistenceId SnapshotId { get; }
 
+    public abstract string SnapshotManifest { get; }
+
     public abstract IStateSlice Empty { get; }
 
     public abstract IStateSlice Read(Snapshot snapshot);
 
-    public abstract Snapshot ToSnapshot(IStateSlice state, long ordering);
+    /// <summary>Writes a snapshot's payload, one chunk for each enumerated element, so that a large state need not block the event loop.</summary>
+    public abstract IEnumerable<int> Write(IStateSlice state, IBufferWriter<byte> output);
+
+    public Snapshot ToSnapshot(IStateSlice state, long ordering)
+    {
+        var payload = new ArrayBufferWriter<byte>();
+        foreach (var _ in Write(state, payload))
+        {
+        }
+
+        return new Snapshot(SnapshotId, ordering, SnapshotManifest, default, payload.WrittenMemory);
+    }
 
     /// <summary>The feature's part of a node's state after an event of this journal.</summary>
     public abstract IStateSlice Apply(IStateSlice state, long sequenceNr, IEvent e);

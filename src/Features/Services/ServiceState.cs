@@ -223,5 +223,4 @@ public static class ServiceStateSlice
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ServiceState))]
-[JsonSerializable(typeof(ServiceRecorder.State))]
 internal sealed partial class ServiceStateJson : JsonSerializerContext;

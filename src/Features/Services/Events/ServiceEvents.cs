@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Services;
@@ -16,7 +17,7 @@ public sealed class ServiceEvents : FeatureEvents
     public override EventCatalog OwnCatalog => Catalog;
 
     public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
-        [(ServiceStateSnapshot.Manifest, ServiceStateJson.Default.ServiceState), new ServiceRecorder().StoredState()];
+        [(ServiceStateSnapshot.Manifest, ServiceStateJson.Default.ServiceState), new FeatureRecorder(Kind).StoredState()];
 
     public const string Kind = "services";
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.History;
@@ -20,6 +21,8 @@ public sealed class ServiceHistory : FeatureJournal
     public override FeatureEvents Events { get; } = new ServiceEvents();
 
     public override PersistenceId SnapshotId => ServiceStateSnapshot.Id;
+
+    public override string SnapshotManifest => ServiceStateSnapshot.Manifest;
 
     public override IStateSlice Empty => ServiceState.Empty;
 
@@ -55,7 +58,7 @@ public sealed class ServiceHistory : FeatureJournal
 
     public override IStateSlice Read(Snapshot snapshot) => ServiceStateSnapshot.Read(snapshot.Payload.Span);
 
-    public override Snapshot ToSnapshot(IStateSlice state, long ordering) => ServiceStateSnapshot.Of((ServiceState)state, ordering);
+    public override IEnumerable<int> Write(IStateSlice state, IBufferWriter<byte> output) => ServiceStateSnapshot.Write((ServiceState)state, output);
 
     public override IStateSlice Apply(IStateSlice state, long sequenceNr, IEvent e) => ((ServiceState)state).Apply(sequenceNr, (ServicesChanged)e);
 

@@ -1,25 +1,27 @@
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
-namespace Fabric.Services;
+namespace Fabric.Entities;
 
-/// <summary>Appends to the journal of Services. It decides nothing and has no state: the fold over that journal is <see cref="ServiceState"/>.</summary>
-public sealed class ServiceRecorder : IEntity<ServiceRecorder.State>
+/// <summary>Appends to a feature's own journal. It decides nothing and has no state: the feature folds that journal itself.</summary>
+/// <param name="kind">The kind of the journal's only stream.</param>
+public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State>
 {
     /// <param name="Change">Null: the reply only confirms that all earlier commands have finished.</param>
-    public sealed record Record(ServicesChanged? Change) : ICommand;
+    public sealed record Record(IEvent? Change) : ICommand;
 
     public sealed record State;
 
-    public string Kind => ServiceEvents.Kind;
+    public string Kind => kind;
 
     // A failed append leaves no gap to record: the writer's next event is the difference from the journal's state.
     public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "left-out/1";
 
-    public JsonTypeInfo<State> StateJson => ServiceStateJson.Default.State;
+    public JsonTypeInfo<State> StateJson => FeatureRecorderJson.Default.State;
 
     public State Initial { get; } = new();
 
@@ -32,3 +34,6 @@ public sealed class ServiceRecorder : IEntity<ServiceRecorder.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 }
+
+[JsonSerializable(typeof(FeatureRecorder.State))]
+internal sealed partial class FeatureRecorderJson : JsonSerializerContext;
