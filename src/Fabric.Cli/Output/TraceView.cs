@@ -32,6 +32,8 @@ internal static class TraceView
         if (a.Service is { } service)
             output.Write($"{service}\n");
         output.Write($"{(a.IsAnswered ? "✓" : "✗")} {a.Verdict}\n");
+        foreach (var note in a.Notes)
+            output.Write($"  {note}\n");
         foreach (var warning in a.Warnings)
             output.Write($"  ! {warning}\n");
         if (a is { Packet: null, Service: null, Address: null } && !hasAllNodes)

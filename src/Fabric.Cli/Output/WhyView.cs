@@ -34,6 +34,8 @@ internal static class WhyView
         foreach (var gap in a.Gaps)
             output.Write($"? nothing was recorded from {Words.Time(gap.From, now)} to {Words.Time(gap.To, now)}: {gap.Reason}\n");
         output.Write($"\n{Mark(a.IsAnswered)} {(a.Until is { } until ? $"at {Words.Time(until, now)}" : "now")}: {a.Now}\n");
+        foreach (var note in a.Notes)
+            output.Write($"  {note}\n");
         if (!a.HasPacket && !hasAllNodes)
             output.Write(TraceView.ElsewhereHint);
         if (a.Flips.Any(f => f.Confirmed is true) && a.Flips.All(f => f.Confirmed is not false))

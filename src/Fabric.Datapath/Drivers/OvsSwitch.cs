@@ -183,6 +183,13 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     public Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken) =>
         OpenFlowAsync("flush connections", connection => TableOf(connection).FlushAsync(filters, cancellationToken));
 
+    /// <summary>Call it after flows have changed through another connection; see <see cref="DatapathFlowPurge"/>.</summary>
+    public void PurgeSoon()
+    {
+        if (_needsPurge)
+            _purge.Schedule(_closing.Token);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync();
@@ -206,12 +213,6 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     {
         if (_noticed.Add(subject))
             notice(message);
-    }
-
-    private void PurgeSoon()
-    {
-        if (_needsPurge)
-            _purge.Schedule(_closing.Token);
     }
 
     /// <summary>After a lost session, asks the next ovs-vswitchd to leave the kernel's flows alone.</summary>
@@ -313,8 +314,8 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         var loop = SynchronizationContext.Current!;
         try
         {
-            await connection.MonitorFlowsAsync(
-                () => loop.Post(static self => ((OvsSwitch)self!).FlowsMeddled?.Invoke(), this), (byte)PipelineTable.ServiceAffinity, cancellationToken);
+            await connection.MonitorFlowsExceptAsync(() => loop.Post(static self => ((OvsSwitch)self!).FlowsMeddled?.Invoke(), this),
+                static (table, cookie) => table == (byte)PipelineTable.ServiceAffinity || Cookie.IsUnplanned(cookie), cancellationToken);
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {

@@ -133,6 +133,7 @@ public static class FlowPriority
         public const ushort AllOfSubject = 62_000;
         public const ushort FirstOrder = 60_000;
         public const ushort Decision = 60_000;
+        public const ushort FirstDomain = 59_200;
         public const ushort FirstRule = 100;
         public const ushort NextRound = 1;
     }

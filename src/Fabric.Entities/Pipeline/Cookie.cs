@@ -37,6 +37,8 @@ public readonly record struct Cookie
         return value >> 60 == 0xf && (value >> 48 & 0xff) == 0;
     }
 
+    public static bool IsUnplanned(ulong value) => TryRead(value, out var cookie) && cookie.Kind == FlowKind.Unplanned;
+
     /// <summary>As ovs-ofctl writes it.</summary>
     public override string ToString() => $"0x{Value:x}";
 }

@@ -17,4 +17,7 @@ public enum FlowKind : byte
 
     /// <summary>A pod on this node.</summary>
     Pod = 3,
+
+    /// <summary>A feature installs and removes it by itself, because it changes too often for the plan and the journal.</summary>
+    Unplanned = 15,
 }

@@ -64,6 +64,9 @@ public enum PipelineTable : byte
     /// <summary>Drops the rest of what isolated pods begin; rules for the other pods.</summary>
     EgressDefault = 100,
 
+    /// <summary>Shows the packets that egress rules drop to features that build on policies. It forwards nothing.</summary>
+    EgressDenied = 101,
+
     /// <summary>Chooses the way out: local pod, peer or gateway.</summary>
     Forward = 110,
 

@@ -41,7 +41,19 @@ public sealed partial class Redaction
         Sensitive.Uid => Id(text),
         Sensitive.Label => RedactLabel(text),
         Sensitive.Selector => Selector(text),
+        Sensitive.Domain => string.Join(',', text.Split(',').Select(Domain)),
     };
+
+    /// <summary>Replaces each label by itself, so that patterns still match the same names.</summary>
+    private string Domain(string name)
+    {
+        if (name.StartsWith("*.", StringComparison.Ordinal))
+            return $"*.{Domain(name[2..])}";
+
+        var redacted = string.Join('.', name.Split('.').Select(label => pseudonyms.Name("dns", label)));
+        // A single label may be a common word, which other texts keep.
+        return name.Contains('.', StringComparison.Ordinal) ? _known[name] = redacted : redacted;
+    }
 
     /// <summary>The cookies of a virtual network's flows follow from its name.</summary>
     private string Network(string name) =>

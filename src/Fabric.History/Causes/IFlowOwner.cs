@@ -9,7 +9,7 @@ public interface IFlowOwner : IContribution
     /// <summary>The kind in the cookies of its flows.</summary>
     FlowKind Kind { get; }
 
-    /// <summary>The owners that its flows can have in this state.</summary>
+    /// <summary>The owners that its flows can have in this state, other than the core's ports, tunnels and bridge.</summary>
     IEnumerable<PersistenceId> OwnersIn(NodeState state, NodeName node);
 
     /// <summary>An owner in words; null if it belongs to another feature.</summary>

@@ -15,8 +15,9 @@ public static class SwitchComparison
     public static IEnumerable<Difference> Of(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
         state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state, live), .. Ports(state, bridge, live.Rows)] : [];
 
-    /// <summary>Of Fabric's flows, only those that the bridge learns by itself expire.</summary>
-    private static bool IsLearned(Flow flow) => (flow.IdleTimeout > 0 || flow.HardTimeout > 0) && Cookie.TryRead(flow.Cookie, out _);
+    /// <summary>Fabric's flows that are not in the journal. Only those that the bridge learns by itself expire.</summary>
+    private static bool IsLearned(Flow flow) =>
+        Cookie.IsUnplanned(flow.Cookie) || (flow.IdleTimeout > 0 || flow.HardTimeout > 0) && Cookie.TryRead(flow.Cookie, out _);
 
     private static IEnumerable<Difference> Flows(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live)
     {

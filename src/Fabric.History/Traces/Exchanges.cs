@@ -89,7 +89,8 @@ public sealed class Exchanges(IPacketTracer tracer)
         while (true)
         {
             var known = new ConnectionState(state, state == CtStates.New ? 0 : marks.GetValueOrDefault(at.Name));
-            var trace = WithoutCopy(await tracer.TraceAsync(at, packet, known, cancellationToken));
+            var traced = await tracer.TraceAsync(at, packet, known, cancellationToken);
+            var trace = WithoutCopy(ITraceStep.All.Aggregate(traced, (plain, step) => step.Complete(plain)));
             if (state == CtStates.New && Untracked(at, trace) is var (ended, untracked))
             {
                 hops.Add(new Hop(at, from, ended, null));

@@ -11,8 +11,27 @@ public interface ITraceStep : IContribution
 {
     static IReadOnlyList<ITraceStep> All => InstalledFeatures.Of<ITraceStep>();
 
+    static async Task<ImmutableArray<string>> NotesAsync(
+        Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken)
+    {
+        var notes = ImmutableArray.CreateBuilder<string>();
+        foreach (var step in All)
+        {
+            if (await step.NoteAsync(exchange, histories, at, cancellationToken) is { } note)
+                notes.Add(note);
+        }
+
+        return notes.ToImmutable();
+    }
+
     /// <summary>Resolves a target that is not a pod or a node. It gets what the features before it have found.</summary>
     Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuestion question) => destination;
+
+    /// <summary>The feature's flows of the kind <see cref="FlowKind.Unplanned"/>, which the journal does not record.</summary>
+    IEnumerable<Flow> UnplannedFlows(NodeState state, FlowTables recorded) => [];
+
+    /// <summary>Rewrites a packet's way across one bridge, where the feature's agent acts for the flows.</summary>
+    PacketTrace Complete(PacketTrace trace) => trace;
 
     /// <summary>Adds the feature's explanation to what became of a packet on one bridge.</summary>
     /// <param name="packet">The packet as it left the bridge; as it arrived, if it was dropped.</param>
@@ -34,6 +53,11 @@ public interface ITraceStep : IContribution
     /// <summary>The events that led to the exchange's failure; null if the feature has not caused it.</summary>
     Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken) =>
         Task.FromResult<CauseChain?>(null);
+
+    /// <summary>A sentence with what the feature's history adds to the exchange's outcome; null if nothing.</summary>
+    /// <param name="at">The moment in question.</param>
+    Task<string?> NoteAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
+        Task.FromResult<string?>(null);
 
     /// <summary>The causes of an event in the feature's own journal; null for any other event.</summary>
     CauseChain? CauseOf(VerdictFlip flip) => null;

@@ -9,7 +9,7 @@ namespace Fabric.History;
 /// <summary>One node at a moment, as packets meet it.</summary>
 public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flows)
 {
-    private readonly Lazy<FlowTables> _tables = new(() => WithDrift(State, Flows.Tables));
+    private readonly Lazy<FlowTables> _tables = new(() => WithDrift(State, WithUnplanned(State, Flows.Tables)));
     private readonly Lazy<ImmutableArray<GroupDescription>> _groups = new(() => GroupsOf(State, Flows.Tables));
 
     /// <summary>The flows on the bridge: those that Fabric programmed, with the drift that was found.</summary>
@@ -63,6 +63,9 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
         var named = tables.All.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(group => group.Id);
         return [.. known, .. named.Except(known.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
     }
+
+    private static FlowTables WithUnplanned(NodeState state, FlowTables recorded) =>
+        ITraceStep.All.SelectMany(step => step.UnplannedFlows(state, recorded)).Aggregate(recorded, (all, flow) => all.Add(flow));
 
     private static FlowTables WithDrift(NodeState state, FlowTables tables)
     {

@@ -18,6 +18,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
             await JourneyAsync(exchange.Packet, exchange.Ends, cancellationToken), await JourneyAsync(exchange.Answer, exchange.Ends, cancellationToken),
             await CauseAsync(exchange, cancellationToken))
         {
+            Notes = await ITraceStep.NotesAsync(exchange, histories, nodes.Select(n => n.Time).DefaultIfEmpty().Max(), cancellationToken),
             Warnings = [.. (exchange.Packet?.Hops ?? []).Select(hop => hop.Node).DistinctBy(n => n.Name)
                 .Where(n => n.Tracker is { IsFull: false, Fault: not null }).Select(n => $"{n.Name}: {n.Tracker!.Fault}")],
         };
@@ -100,6 +101,9 @@ public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<T
 
     /// <summary>Which node answers for the target, and why; null unless somebody outside asks an address of the cluster.</summary>
     public string? Address { get; init; }
+
+    /// <summary>What features add to the verdict, a sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>What will keep such packets away soon.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];

@@ -32,6 +32,9 @@ public sealed record VerdictStory(
     /// <summary>Whether an end did not exist until the first flip.</summary>
     public bool BeginsWithFlip { get; init; }
 
+    /// <summary>What features add to <see cref="Last"/>, a sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
     /// <summary>When it ends; null: with the journals.</summary>
     public DateTimeOffset? Until { get; init; }
 

@@ -33,7 +33,10 @@ public static class Verdicts
                 end = last?.Time;
                 timelines.Add(await NodeTimeline.StartAsync(history, await history.MomentAsync(since, cancellationToken), last, cancellationToken));
             }
-            return await WalkAsync(timelines, question, progress, cancellationToken) with { Until = end };
+            var story = await WalkAsync(timelines, question, progress, cancellationToken);
+            var byNode = timelines.DistinctBy(t => t.Node.Name).ToDictionary(t => t.Node.Name, t => t.History);
+            var at = end ?? histories.Max(history => history.Horizon.LastTime!.Value);
+            return story with { Until = end, Notes = await ITraceStep.NotesAsync(story.Last, byNode, at, cancellationToken) };
         }
         finally
         {

@@ -24,6 +24,7 @@ public static class WhyReport
             story.Last.ToString(), story.Last.IsAnswered, story.Last.HasEnds, story.Events,
             flips.ToImmutable(), story.Gaps)
         {
+            Notes = story.Notes,
             Until = story.Until,
             BeginsWithPod = story.BeginsAt is not null,
             BeginsWithFlip = story.BeginsWithFlip,
@@ -40,6 +41,9 @@ public static class WhyReport
 public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Before, bool WasAnswered, string Now, bool IsAnswered, bool HasPacket,
     long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps)
 {
+    /// <summary>What features add to <see cref="Now"/>, a sentence each.</summary>
+    public ImmutableArray<string> Notes { get; init; } = [];
+
     /// <summary>The end of the time that was looked at; null: the journals' end.</summary>
     public DateTimeOffset? Until { get; init; }
 

@@ -49,6 +49,9 @@ public enum Sensitive
     /// <summary>A label selector, or a text that contains one.</summary>
     Selector,
 
+    /// <summary>A DNS name, a pattern such as <c>*.example.org</c>, or several of them with commas between.</summary>
+    Domain,
+
     /// <summary>A number that stands for a flow's text.</summary>
     FlowId,
 }
