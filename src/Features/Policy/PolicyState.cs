@@ -41,6 +41,10 @@ public sealed record PolicyState(
     [JsonIgnore]
     public bool LogsDrops => Pods.Values.Any(p => p.LogsDrops) || Rules.Values.Any(r => r.LogsDrops);
 
+    /// <summary>Whether a rule has a domain name. It takes time in proportion to the rules.</summary>
+    [JsonIgnore]
+    public bool HasDomains => Rules.Values.Any(r => r.Domain is not null);
+
     (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("policies", PolicyStateJson.Default.PolicyState);
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is PoliciesChanged change ? Apply(change.SequenceNr, change) : this;

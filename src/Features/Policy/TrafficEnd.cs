@@ -22,6 +22,18 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
     [Redact(Sensitive.Selector)]
     public string? Labels { get; init; }
 
+    /// <summary>For an external target, the name that the source had resolved to the address.</summary>
+    [Redact(Sensitive.Domain)]
+    public string? Domain { get; init; }
+
+    /// <summary>The other names of that answer's CNAME chain, with commas between.</summary>
+    [Redact(Sensitive.Domain)]
+    public string? Aliases { get; init; }
+
+    /// <summary>The names that a rule can match.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Domains => Domain is null ? [] : [Domain, .. Aliases?.Split(',') ?? []];
+
     /// <summary>True for a pod whose name the recording node could not find out.</summary>
     [JsonIgnore]
     public bool IsUnnamed => Kind == TrafficEndKind.Pod && Pod is null;
@@ -31,7 +43,7 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
 
     public override string ToString() => Pod is not null ? $"{Namespace}/{Pod}"
         : Kind == TrafficEndKind.Node ? $"node {Node}"
-        : Address.Bits == 0 ? "other addresses" : $"{Address}";
+        : Domain ?? (Address.Bits == 0 ? "other addresses" : $"{Address}");
 }
 
 [JsonConverter(typeof(JsonStringEnumConverter<TrafficEndKind>))]

@@ -58,7 +58,7 @@ internal static class PolicyView
             : new Table("POLICY", "RULE", "ACTION", "PEERS", "PORTS", "PODS HERE");
         foreach (var (r, ports, here) in RulesOf(a))
         {
-            table.Add(r.Policy.ToString(), r.Part, Action(r), PolicyWords.Peers(r.Peers), ports, Some(here, verbose), Number(r.Packets),
+            table.Add(r.Policy.ToString(), r.Part, Action(r), PolicyWords.Peers(r.Peers, r.Domain), ports, Some(here, verbose), Number(r.Packets),
                 r.Bytes is { } bytes ? Words.Bytes(bytes) : null);
         }
         table.Write(output);

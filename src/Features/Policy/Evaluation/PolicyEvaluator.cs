@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -12,6 +13,15 @@ public sealed class PolicyEvaluator(PolicyState state)
     private readonly Dictionary<string, PeerIndex> _sets = [];
 
     public PolicyState State => state;
+
+    /// <summary>The domain names of a connection's target. Without it, rules with domain names match nothing.</summary>
+    public Func<ConnectionTuple, IEnumerable<string>>? NamesOf { get; set; }
+
+    /// <summary>Evaluates new connections as a node does, with the names that its pods have resolved.</summary>
+    public static PolicyEvaluator Of(NodeState node) => new(node.Policies)
+    {
+        NamesOf = connection => InstalledFeatures.Of<IResolvedNames>().SelectMany(feature => feature.NamesOf(node, connection)),
+    };
 
     /// <returns>The verdict at the pod's end of the connection; <see cref="PolicyOutcome.NotSelected"/> if no policy selects the pod.</returns>
     public PolicyVerdict Evaluate(PodPolicies pod, PolicyDirection direction, ConnectionTuple connection)
@@ -53,7 +63,7 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
     private static (int Order, int Within, uint Id) PlaceOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
-        ? (0, !rule.IsForAll ? 2 : applied.Port is null ? 1 : 0, rule.Id)
+        ? (0, rule.Domain is not null ? 2 : !rule.IsForAll ? 3 : applied.Port is null ? 1 : 0, rule.Id)
         : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
 
     private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
@@ -70,6 +80,8 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     private bool HasPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
     {
+        if (rule.Domain is { } pattern)
+            return NamesOf?.Invoke(connection).Any(name => DomainPattern.Matches(pattern, name)) == true;
         if (rule.Peers is not { } names)
             return true;
         var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;
@@ -87,11 +99,12 @@ public sealed class PolicyEvaluator(PolicyState state)
     private ImmutableArray<NearMiss> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
     [
         .. (from r in rules
-            where r.Rule.Tier == PolicyTier.NetworkPolicy && r.Rule.Peers is not []
+            where r.Rule.Tier == PolicyTier.NetworkPolicy && (r.Rule.Peers is not [] || r.Rule.Domain is not null)
             let hasPeer = HasPeer(r.Rule, connection, anyPort: true)
-            where hasPeer || (HasPort(r.Rule, r.Applied, connection) && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
+            where hasPeer || (r.Rule.Domain is null && HasPort(r.Rule, r.Applied, connection)
+                && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
             orderby hasPeer descending
-            select new NearMiss(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers), PortsIn(r.Rule, r.Applied)))
+            select new NearMiss(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers, r.Rule.Domain), PortsIn(r.Rule, r.Applied)))
             .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsOtherPort)).Take(MaxClosest),
     ];
 

@@ -27,7 +27,7 @@ public sealed record PolicyVerdict(
     private string Decision => Outcome switch
     {
         PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {Names.Of(Direction)}",
-        PolicyOutcome.Accepted => $"allowed by {Rule}",
+        PolicyOutcome.Accepted => Rule?.Domain is { } domain ? $"allowed by {Rule}, for {domain}" : $"allowed by {Rule}",
         PolicyOutcome.Denied => $"denied by {Rule}",
         PolicyOutcome.Closed => Direction == PolicyDirection.Ingress
             ? $"pod {Pod.Key} is closed, because the policies that select it are not known yet: only its own node reaches it"
@@ -57,6 +57,11 @@ public sealed record PolicyVerdict(
             };
         }
     }
+
+    /// <summary><see cref="Remedy"/> for a target that has a domain name.</summary>
+    public string? RemedyFor(string domain) => Outcome == PolicyOutcome.NoRule
+        ? $"allow {domain} on {Connection.Service} in the annotation {PolicyReader.EgressDomains} of a NetworkPolicy that selects pod {Pod.Key}"
+        : Remedy;
 
     private static string List(ImmutableArray<PolicyRef> policies) => policies is [var only]
         ? only.ToString()

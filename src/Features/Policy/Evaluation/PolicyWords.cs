@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 public static class PolicyWords
 {
     /// <summary>Describes a rule's peers.</summary>
-    public static string Peers(ImmutableArray<string>? peers) => peers switch
+    public static string Peers(ImmutableArray<string>? peers, string? domain) => domain ?? peers switch
     {
         null => "everyone",
         [] => "no peer",

@@ -29,6 +29,10 @@ public sealed record PodPolicies(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
 
+    /// <summary>Whether a policy in audit mode has domain names for it, which are not among <see cref="Rules"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasAuditedDomains { get; init; }
+
     /// <summary><c>namespace/name</c>, and <c>@network</c> on a virtual network.</summary>
     [JsonIgnore]
     public string Key => KeyOf(Namespace, Name, Network);
@@ -37,8 +41,8 @@ public sealed record PodPolicies(
 
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PodPolicies? other) => other is not null
-        && (Key, IsClosed, IsIngressIsolated, IsEgressIsolated, LogsDrops)
-            == (other.Key, other.IsClosed, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops)
+        && (Key, IsClosed, IsIngressIsolated, IsEgressIsolated, LogsDrops, HasAuditedDomains)
+            == (other.Key, other.IsClosed, other.IsIngressIsolated, other.IsEgressIsolated, other.LogsDrops, other.HasAuditedDomains)
         && Rules.SequenceEqual(other.Rules)
         && (IngressPolicies ?? []).SequenceEqual(other.IngressPolicies ?? []) && (EgressPolicies ?? []).SequenceEqual(other.EgressPolicies ?? []);
 

@@ -29,12 +29,27 @@ public sealed record PolicyRule(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool LogsDrops { get; init; }
 
+    /// <summary>
+    /// The <see cref="DomainPattern"/> that is its only peer; null for any other rule. <see cref="Peers"/> is empty then, so a release without this field
+    /// allows nothing.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [Redact(Sensitive.Domain)]
+    public string? Domain { get; init; }
+
+    /// <summary>
+    /// With a <see cref="Domain"/>: the number that conntrack stores in place of the id. All rules with the same domain share it, so a connection stays
+    /// allowed while any of them applies.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public uint DomainLabel { get; init; }
+
     /// <summary>Whether it matches all peers and ports, except that an ingress rule may be limited to one named port of each pod.</summary>
     [JsonIgnore]
     public bool IsForAll => Peers is null && Ports is null;
 
     // ImmutableArray compares by reference, but this record needs value equality.
-    public bool Equals(PolicyRule? other) => other is not null && LogsDrops == other.LogsDrops
+    public bool Equals(PolicyRule? other) => other is not null && (LogsDrops, Domain, DomainLabel) == (other.LogsDrops, other.Domain, other.DomainLabel)
         && (Id, Policy, Part, Direction, Tier, Order, Action) == (other.Id, other.Policy, other.Part, other.Direction, other.Tier, other.Order, other.Action)
         && (Network, HasPortsOfPods, Peers is null, Ports is null) == (other.Network, other.HasPortsOfPods, other.Peers is null, other.Ports is null)
         && (Peers ?? []).SequenceEqual(other.Peers ?? []) && (Ports ?? []).SequenceEqual(other.Ports ?? []);

@@ -24,7 +24,12 @@ public sealed record ConnectionsAnswer(
 /// <param name="Port">The destination's port; 0 for a protocol without ports.</param>
 /// <param name="Open">Whether such a connection is open now.</param>
 public sealed record RecordedConnection(
-    NetworkName? Network, IpAddress Source, IpAddress Target, byte Protocol, ushort Port, DateTimeOffset First, DateTimeOffset Last, bool Open);
+    NetworkName? Network, IpAddress Source, IpAddress Target, byte Protocol, ushort Port, DateTimeOffset First, DateTimeOffset Last, bool Open)
+{
+    /// <summary>The names that the source had resolved to the target's address; null if none is known.</summary>
+    [Redact(Sensitive.Domain)]
+    public ImmutableArray<string>? Domains { get; init; }
+}
 
 /// <summary>A pod as policies saw it, and the time during which it existed.</summary>
 /// <param name="Addresses">On the default network.</param>

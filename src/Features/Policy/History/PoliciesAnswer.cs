@@ -90,7 +90,12 @@ public sealed record PolicyRuleEntry(
     ImmutableArray<PortRange>? Ports,
     bool PortsOfPods,
     long? Packets,
-    long? Bytes);
+    long? Bytes)
+{
+    /// <summary>The domain name that is the rule's only peer; null for any other rule.</summary>
+    [Redact(Sensitive.Domain)]
+    public string? Domain { get; init; }
+}
 
 /// <summary>A set of addresses that rules name.</summary>
 /// <param name="Name">Describes the members: <c>pods app=web in namespace shop</c>.</param>

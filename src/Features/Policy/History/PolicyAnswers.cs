@@ -26,7 +26,10 @@ public static class PolicyAnswers
             ],
             [
                 .. state.Rules.Values.Select(r => new PolicyRuleEntry(r.Id, r.Policy, r.Part, r.Direction, r.Tier, r.Order, r.Action, r.Network, r.Peers,
-                    r.Ports, r.HasPortsOfPods, counted?.Rules.GetValueOrDefault(r.Id).Packets, counted?.Rules.GetValueOrDefault(r.Id).Bytes)),
+                    r.Ports, r.HasPortsOfPods, counted?.Rules.GetValueOrDefault(r.Id).Packets, counted?.Rules.GetValueOrDefault(r.Id).Bytes)
+                {
+                    Domain = r.Domain,
+                }),
             ],
             [.. state.Sets.Select(s => new PeerSetEntry(s.Key, [.. s.Value]))],
             faults, conditions, at.AsOf);

@@ -26,8 +26,8 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
         {
             yield return new StateItem("rule", $"{r.Id}", r.ToString(),
                 [
-                    ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers)), ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])),
-                    ("order", $"{r.Order}"),
+                    ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers, r.Domain)),
+                    ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])), ("order", $"{r.Order}"),
                 ], new ToldBy(told, $"{r.Id}"));
         }
         foreach (var p in state.Policies.Pods.Values)

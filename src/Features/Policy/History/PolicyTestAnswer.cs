@@ -34,6 +34,7 @@ public sealed record FailedAgent(NodeName Node, string Error);
 
 /// <summary>All connections between the same two ends to the same port.</summary>
 /// <param name="Source">The pod, NAMESPACE/NAME, or the address where no pod has it.</param>
+/// <param name="Target">The same, or the domain name that the source had resolved.</param>
 /// <param name="Network">The virtual network; null: the default one.</param>
 /// <param name="Service">The protocol and the port: <c>tcp/5432</c>.</param>
 /// <param name="Open">Whether such a connection is open now.</param>

@@ -11,7 +11,7 @@ public static class TracedVerdicts
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
         && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
-            ? new ServiceEvaluator(new PolicyEvaluator(state.Policies), state.Bridge.Configured).Evaluate(policies, direction, ends.Connection)
+            ? new ServiceEvaluator(PolicyEvaluator.Of(state), state.Bridge.Configured).Evaluate(policies, direction, ends.Connection)
             : null;
 
     /// <summary>Why a flow table drops the connection's packets; null if it is not a policy table, or if the rules would allow them.</summary>

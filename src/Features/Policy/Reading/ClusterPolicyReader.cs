@@ -26,7 +26,9 @@ internal static class ClusterPolicyReader
         var tier = Choice(field["tier"], ("Admin", PolicyTier.Admin), ("Baseline", PolicyTier.Baseline));
         var priority = field["priority"].Number(0, HighestPriority);
         var subject = Pods(field["subject"]);
-        var rules = Rules(field["ingress"], PolicyDirection.Ingress).Concat(Rules(field["egress"], PolicyDirection.Egress)).ToImmutableArray();
+        var domains = tier == PolicyTier.Admin ? new DomainReader(problems) : null;
+        ImmutableArray<RuleDefinition> rules =
+            [.. Rules(field["ingress"], PolicyDirection.Ingress, null), .. Rules(field["egress"], PolicyDirection.Egress, domains)];
         var isWhole = tier is not null && priority is not null && subject is not null;
         return new PolicyDefinition
         {
@@ -76,7 +78,8 @@ internal static class ClusterPolicyReader
         return given == 1;
     }
 
-    private static IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction)
+    /// <param name="domains">Null if the rules may have no domain names.</param>
+    private static IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction, DomainReader? domains)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
         foreach (var (place, rule) in (list.Items(MaxRules) ?? []).Index())
@@ -95,11 +98,13 @@ internal static class ClusterPolicyReader
                     yield return new RuleDefinition($"{kind}[{place}]", direction, place, PolicyAction.Deny, null, null);
                 continue;
             }
-            var peers = Peers(rule[peersName], direction);
+            var peers = Peers(rule[peersName], direction, action == PolicyAction.Accept ? domains : null);
             if (!Ports(rule["protocols"], out var ports) || action is not { } does || peers is null)
                 continue;
             if (ports is { Names.IsEmpty: false } && (!peers.Blocks.IsEmpty || peers.Selectors.Any(s => s.Scope is null)))
                 rule["protocols"].Wrong("nodes and networks have no named ports: there, a name only matches pods that have one");
+            if (ports is { Names.IsEmpty: false } && !peers.Domains.IsEmpty)
+                rule["protocols"].Wrong("domain names have no named ports: give the port's number");
             yield return new RuleDefinition($"{kind}[{place}]", direction, place, does, peers, ports);
         }
     }
@@ -136,7 +141,7 @@ internal static class ClusterPolicyReader
         static ImmutableArray<ObjectField> ItemsOf(ObjectField list) => list.HasItems ? list.Items(int.MaxValue) ?? [] : [];
     }
 
-    private static RulePeers? Peers(ObjectField list, PolicyDirection direction)
+    private static RulePeers? Peers(ObjectField list, PolicyDirection direction, DomainReader? domains)
     {
         if (list.Items(MaxElements) is not { } items)
             return null;
@@ -147,17 +152,26 @@ internal static class ClusterPolicyReader
         }
         var selectors = ImmutableArray.CreateBuilder<PeerSelector>();
         var blocks = ImmutableArray.CreateBuilder<IpBlock>();
+        var names = new List<string>();
         foreach (var item in items)
         {
             if (direction == PolicyDirection.Egress)
-                EgressPeer(item, selectors, blocks);
+                EgressPeer(item, selectors, blocks, list => names.AddRange(Domains(list, domains)));
             else if (Pods(item) is { } pods)
                 selectors.Add(PeerSelector.Pods(pods));
         }
-        return new RulePeers(selectors.ToImmutable(), blocks.ToImmutable());
+        return new RulePeers(selectors.ToImmutable(), blocks.ToImmutable()) { Domains = [.. names.Distinct()] };
     }
 
-    private static void EgressPeer(ObjectField item, ImmutableArray<PeerSelector>.Builder selectors, ImmutableArray<IpBlock>.Builder blocks)
+    private static IEnumerable<string> Domains(ObjectField list, DomainReader? reader)
+    {
+        if (reader is null)
+            list.Wrong("only a rule with the action Accept in the tier Admin may have domain names; this peer matches nothing");
+        return reader?.Read(list) ?? [];
+    }
+
+    private static void EgressPeer(
+        ObjectField item, ImmutableArray<PeerSelector>.Builder selectors, ImmutableArray<IpBlock>.Builder blocks, Action<ObjectField> readDomains)
     {
         if (!item.HasOnly("namespaces", "pods", "nodes", "networks", "domainNames")
             || !IsOne(item, "namespaces", "pods", "nodes", "networks", "domainNames"))
@@ -166,7 +180,7 @@ internal static class ClusterPolicyReader
         }
         if (!item["domainNames"].IsMissing)
         {
-            item["domainNames"].Wrong("Fabric does not follow domain names: name the networks instead; this peer matches nothing");
+            readDomains(item["domainNames"]);
         }
         else if (item["nodes"] is { IsMissing: false } nodes)
         {

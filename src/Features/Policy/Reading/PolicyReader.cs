@@ -18,10 +18,17 @@ public static partial class PolicyReader
     /// <summary>The annotation that puts a policy, or all policies of a Namespace, into audit mode: <c>true</c> or <c>false</c>.</summary>
     public const string Audit = "fabric.cni.dev/audit";
 
+    /// <summary>The annotation with the domain names that a NetworkPolicy allows for egress: a list of <c>NAME[:PORT[-PORT][/PROTOCOL]]</c>.</summary>
+    public const string EgressDomains = "fabric.cni.dev/egress-domains";
+
     public static PolicyDefinition Read(NetworkPolicyObject o)
     {
         var problems = new ProblemList();
-        return Finish(NamespacedPolicyReader.Read(Ref(NetworkPolicyObject.Resource, o), o.Spec, problems), o.Metadata, problems);
+        var policy = NamespacedPolicyReader.Read(Ref(NetworkPolicyObject.Resource, o), o.Spec, problems);
+        if (o.Metadata.Annotations?.GetValueOrDefault(EgressDomains) is { } domains)
+            policy = new DomainReader(problems).AddAnnotated(policy, domains);
+
+        return Finish(policy, o.Metadata, problems);
     }
 
     public static PolicyDefinition Read(ClusterNetworkPolicyObject o)
@@ -52,6 +59,11 @@ public static partial class PolicyReader
         var (isAudited, problem) = IsAudited(metadata);
         if (problem is not null)
             problems.Add(problem);
+        if (policy.Ref.Kind != NetworkPolicyObject.Resource.Kind && metadata.Annotations?.ContainsKey(EgressDomains) == true)
+        {
+            problems.Add(new PolicyProblem($"metadata.annotations[{EgressDomains}]", "set",
+                "only a NetworkPolicy can have it, and a ClusterNetworkPolicy has domainNames; it has no effect"));
+        }
         return policy with { IsAudited = isAudited, Problems = problems.ToImmutable() };
     }
 

@@ -49,15 +49,16 @@ internal sealed class NodeRule(
 }
 
 /// <summary>The identity of a rule, which stays the same when its content changes, so that the rule keeps its id.</summary>
-internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkName? Network, bool HasPortsOfPods) : IComparable<RuleKey>
+internal readonly record struct RuleKey(PolicyRef Policy, string Part, NetworkName? Network, bool HasPortsOfPods, string? Domain) : IComparable<RuleKey>
 {
-    public static RuleKey Of(PolicyRule rule) => new(rule.Policy, rule.Part, rule.Network, rule.HasPortsOfPods);
+    public static RuleKey Of(PolicyRule rule) => new(rule.Policy, rule.Part, rule.Network, rule.HasPortsOfPods, rule.Domain);
 
     public int CompareTo(RuleKey other)
     {
         var order = Policy.CompareTo(other.Policy);
         order = order != 0 ? order : string.CompareOrdinal(Part, other.Part);
         order = order != 0 ? order : Nullable.Compare(Network, other.Network);
+        order = order != 0 ? order : string.CompareOrdinal(Domain, other.Domain);
         return order != 0 ? order : HasPortsOfPods.CompareTo(other.HasPortsOfPods);
     }
 }

@@ -64,6 +64,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             EgressPolicies = egress.IsEmpty ? null : egress,
             // Only an isolated pod has packets dropped because no rule matches.
             LogsDrops = LogsDrops && (isIngressIsolated || isEgressIsolated),
+            HasAuditedDomains = Rules.Any(rule => rule.Content.Domain is not null && !IsEnforced(rule.Content)),
         };
 
         // An audited policy still allows, or audit mode would cut the connections that only this policy permits.

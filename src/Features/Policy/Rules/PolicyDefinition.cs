@@ -53,7 +53,11 @@ public sealed record RuleDefinition(
     string Part, PolicyDirection Direction, int Place, PolicyAction Action, RulePeers? Peers, RulePorts? Ports);
 
 /// <summary>The peers of a rule, any of which may match.</summary>
-public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, ImmutableArray<IpBlock> Blocks);
+public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, ImmutableArray<IpBlock> Blocks)
+{
+    /// <summary>Of an egress rule that accepts; see <see cref="DomainPattern"/>.</summary>
+    public ImmutableArray<string> Domains { get; init; } = [];
+}
 
 /// <summary>The destination ports of a rule, any of which may match.</summary>
 /// <param name="Names">Named ports of the destination's pod.</param>

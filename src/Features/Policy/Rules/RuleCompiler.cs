@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Turns a policy's rules into those that a node applies.</summary>
-/// <remarks>A rule with both numbered and named ports becomes two rules. A rule that can match nothing is omitted.</remarks>
+/// <remarks>A rule with both numbered and named ports becomes two rules, and each domain name one. A rule that can match nothing is omitted.</remarks>
 internal static class RuleCompiler
 {
     /// <param name="network">Null: the default network.</param>
@@ -22,6 +22,8 @@ internal static class RuleCompiler
             };
             if (rule.Ports is null or { Numbers.IsEmpty: false } && WithPeers(content, rule.Place, rule.Peers, attachments, []) is { } numbers)
                 yield return numbers;
+            foreach (var domain in rule.Ports is null or { Numbers.IsEmpty: false } ? rule.Peers?.Domains ?? [] : [])
+                yield return new NodeRule(content with { Peers = [], Domain = domain }, rule.Place, [], [], []);
             if (rule.Ports is not { Names: { IsEmpty: false } names })
                 continue;
             content = content with { Ports = null, HasPortsOfPods = true };

@@ -63,18 +63,21 @@ internal sealed class UsedRules
                 continue;
             }
             hasMoved |= Number(rule, old.Id);
-            var content = rule.Content with { Id = old.Id };
+            var content = rule.Content with { Id = old.Id, DomainLabel = old.DomainLabel };
             var isEqual = content.Equals(old);
             rule.Journalled = isEqual ? old : content;
             if (!isEqual)
                 changed.Add(content);
         }
+        var labels = added.Any(rule => rule.Key.Domain is not null)
+            ? journalled.Values.Where(rule => rule.Domain is not null).DistinctBy(rule => rule.Domain).ToDictionary(r => r.Domain!, r => r.DomainLabel) : [];
         foreach (var rule in added.OrderBy(r => r.Key))
         {
             // A rule keeps its assigned id if the journal write failed.
             var isFree = rule.Id != 0 && _byId.GetValueOrDefault(rule.Id) == rule && !journalled.ContainsKey(rule.Id);
             hasMoved |= Number(rule, isFree ? rule.Id : NewId(journalled));
-            changed.Add(rule.Journalled = rule.Content with { Id = rule.Id });
+            var label = rule.Key.Domain is not { } domain ? 0 : labels.TryAdd(domain, rule.Id) ? rule.Id : labels[domain];
+            changed.Add(rule.Journalled = rule.Content with { Id = rule.Id, DomainLabel = label });
         }
         removed.AddRange(others.Values.Select(rule => rule.Id));
         _equal = changed.Count == 0 && removed.Count == 0 ? journalled : null;

@@ -12,7 +12,7 @@ namespace Fabric.EndToEnd;
 /// </summary>
 public sealed class PolicyMatrixLab() : KubernetesLab(3, isStore: false, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"))
 {
-    private const string ClusterKind = """
+    internal const string ClusterKind = """
         apiVersion: apiextensions.k8s.io/v1
         kind: CustomResourceDefinition
         metadata:

@@ -176,12 +176,12 @@ public sealed class ClusterNetworkPolicyTests
     }
 
     [Fact]
-    public void Domain_names_are_a_problem_and_the_rest_of_the_policy_holds()
+    public void An_invalid_domain_name_is_a_problem_and_the_rest_of_the_policy_holds()
     {
         _cluster.Flawed(Egress("""
-            {"action": "Accept", "to": [{"domainNames": ["example.org"]}, {"networks": ["198.51.100.7/32"]}]},
+            {"action": "Accept", "to": [{"domainNames": ["example..org"]}, {"networks": ["198.51.100.7/32"]}]},
             {"action": "Deny", "to": [{"networks": ["0.0.0.0/0"]}]}
-            """), "spec.egress[0].to[0].domainNames");
+            """), "spec.egress[0].to[0].domainNames[0]");
         Assert.True(_cluster.Allows(Web, World, "tcp/443"));
         Assert.False(_cluster.Allows(Web, "198.51.100.8", "tcp/443"));
     }

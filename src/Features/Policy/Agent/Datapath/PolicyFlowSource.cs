@@ -22,6 +22,16 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     /// <summary>The flows that drop packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
 
+    /// <summary>The label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>
+    public static IEnumerable<Flow> DomainClausesOf(PolicyState policies)
+    {
+        var orders = RuleOrders.Of(policies.Rules.Values);
+        return from rule in policies.Rules.Values
+               where rule.Domain is not null
+               let part = PolicyFlows.OfDomain(rule, RulePosition.Of(rule, orders))
+               select new Flow { Table = part.Key.Table, Priority = part.Key.Priority, Match = part.Key.Match, Actions = part.Actions };
+    }
+
     public void Start(NodeState state, NetworkParameters network, bool hasMeters) =>
         _plan = new PolicyPlan(state.Bridge.Configured!, hasMeters ? copies : DropCopies.None);
 

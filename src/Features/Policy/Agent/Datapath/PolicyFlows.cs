@@ -33,12 +33,27 @@ internal static class PolicyFlows
         if (place.Clauses == 1)
             yield break;
         yield return new PolicyPart(PolicyOwner.Of(rule), Key(place.Table, place.Decision, Match.Any.ConjId(rule.Id)), rule.Id, place.Verdict);
+        if (rule.Domain is not null)
+            yield return OfDomain(rule, place);
         foreach (var ports in rule.Ports ?? [])
         {
             foreach (var match in PolicyMatches.Ports(ports))
                 yield return Clause(PolicyOwner.Of(ports), rule, place, match, rule.Peers is null ? 2 : 3);
         }
     }
+
+    /// <summary>
+    /// The userspace datapath continues with a datagram's fragments, and only the first has ports. The later ones may pass any rule that allows a UDP
+    /// port, because their receiver can't use them without the first.
+    /// </summary>
+    internal static IEnumerable<PolicyPart> OfLaterFragments(PolicyRule rule, RulePosition place) =>
+        from ports in (rule.Action == PolicyAction.Accept ? rule.Ports ?? [] : []).Where(p => p is { Protocol: PortRange.Udp, IsAll: false }).Take(1)
+        from v6 in (bool[])[false, true]
+        select Clause(PolicyOwner.Of(ports), rule, place, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
+
+    /// <summary>The peer clause for connections that a domain name has accepted before. The clauses for new ones come from DNS answers.</summary>
+    internal static PolicyPart OfDomain(PolicyRule rule, RulePosition place) =>
+        Clause(PolicyOwner.Domains, rule, place, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
 
     /// <summary>The rounds of a table: a packet that matches no rule in one round is looked up again in the next.</summary>
     /// <param name="last">The number of the last round.</param>
@@ -176,7 +191,7 @@ internal static class PolicyFlows
     internal static Meter DropMeter { get; } = new(Meter.Controller, RateKilobits: 32, BurstKilobits: 64);
 
     /// <summary>The same meter while flow records are on: about 800 SYN packets a second.</summary>
-    internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: 1024);
+    internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: Meter.MaxControllerBurstKilobits);
 
     private static PolicyPart ToNode(PersistenceId owner, Match match, bool isClosed, int clause)
     {
@@ -218,6 +233,9 @@ public static class PolicyOwner
 
     /// <summary>The owner of the flows that set the evaluation order of rules.</summary>
     public static PersistenceId Rounds { get; } = new(Kind, "rounds");
+
+    /// <summary>The owner of the flows that keep connections to domain names allowed.</summary>
+    public static PersistenceId Domains { get; } = new(Kind, "domains");
 
     public static PersistenceId Of(PolicyRule rule) => new(Kind, rule.Id.ToString(System.Globalization.CultureInfo.InvariantCulture));
 

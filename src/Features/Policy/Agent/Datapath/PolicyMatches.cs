@@ -23,6 +23,9 @@ internal static class PolicyMatches
     /// <summary>Matches only on destination ports, in both address families.</summary>
     internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
 
+    /// <summary>The fragments of UDP datagrams, except the first.</summary>
+    internal static Match LaterFragments(bool v6) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later);
+
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
     internal static IEnumerable<Match> ToPorts(this Match match, PortRange? ports)
     {

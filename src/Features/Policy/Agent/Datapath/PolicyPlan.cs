@@ -16,6 +16,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private readonly ServicePlan _services = new(bridge);
     private readonly PolicyPart[] _toNode = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: false)];
     private readonly PolicyPart[] _toNodeOfClosed = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: true)];
+    private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
     private readonly RuleRounds _rounds = new();
     private PolicyPart[] _ofRounds = [];
     private ImmutableDictionary<AttachmentId, PodServers> _servers = ImmutableDictionary<AttachmentId, PodServers>.Empty;
@@ -36,6 +37,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             return plan;
         _servers = servers;
         var changed = isSame ? [] : PlanRules(state.Policies);
+        if (changed.Count > 0)
+            _flows.ShowDenied(state.Policies.HasDomains);
         PlanPods(state, changed, isSame);
         PlanNode(state.Policies);
         PlanServices(state);
@@ -112,7 +115,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
 
     private void PlanRounds()
     {
-        var asked = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, IsForAll: false })
+        var asked = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null })
             .Select(r => (r.Rule, r.Place, Round: _inRound.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
         PolicyPart[] parts =
         [
@@ -157,9 +160,10 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         }
     }
 
-    private static IEnumerable<PolicyPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
-        PolicyFlows.OfRule(rule.Rule, rule.Place).Concat((rule.Rule.Peers ?? []).Distinct()
-            .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.OfPeer(rule.Rule, rule.Place, peer)));
+    private IEnumerable<PolicyPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
+        PolicyFlows.OfRule(rule.Rule, rule.Place).Concat(_isUserspace ? PolicyFlows.OfLaterFragments(rule.Rule, rule.Place) : [])
+            .Concat((rule.Rule.Peers ?? []).Distinct()
+                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.OfPeer(rule.Rule, rule.Place, peer)));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {

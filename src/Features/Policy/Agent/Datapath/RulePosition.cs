@@ -20,11 +20,18 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     /// </summary>
     public const int RulesOfOnePriority = 256;
 
-    private const int Priorities = 59_000;
+    private const int Priorities = 59_000, DomainPriorities = FlowPriority.Policy.Decision - FlowPriority.Policy.FirstDomain;
 
     internal static RulePosition Of(PolicyRule rule, RuleOrders orders)
     {
         var (table, clauses) = (TableOf(rule.Direction, rule.Tier), 1 + (rule.Peers is null ? 0 : 1) + (rule.Ports is null ? 0 : 1));
+        // Domain names come before the rounds: a connection that has their label outlives the DNS answer.
+        if (rule is { Tier: PolicyTier.NetworkPolicy, Domain: not null })
+        {
+            return new RulePosition(table, (ushort)(FlowPriority.Policy.FirstDomain + rule.Id / RulesOfOnePriority % DomainPriorities),
+                FlowPriority.Policy.Decision, clauses, VerdictOf(rule));
+        }
+
         if (rule.Tier == PolicyTier.NetworkPolicy)
         {
             return rule.IsForAll
@@ -56,7 +63,8 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     {
         PolicyAction.Accept =>
         [
-            FlowAction.Load(rule.Direction == PolicyDirection.Egress ? RegisterLayout.EgressRule : RegisterLayout.IngressRule, rule.Id),
+            FlowAction.Load(rule.Direction == PolicyDirection.Egress ? RegisterLayout.EgressRule : RegisterLayout.IngressRule,
+                rule.Domain is null ? rule.Id : rule.DomainLabel),
             Goto(After(rule.Direction)),
         ],
         PolicyAction.Pass => [Goto(rule.Tier switch

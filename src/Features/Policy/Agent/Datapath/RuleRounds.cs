@@ -48,7 +48,7 @@ internal sealed class RuleRounds
             PolicyRule[] rules =
             [
                 .. pod.Rules.Select(r => r.Rule).Distinct().Order().Select(id => state.Rules.GetValueOrDefault(id))
-                    .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, IsForAll: false }),
+                    .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null }),
             ];
             for (var second = 1; second < rules.Length; second++)
             {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
@@ -10,6 +11,25 @@ internal sealed class SharedFlows(DropCopies copies)
 {
     private readonly Dictionary<PersistenceId, Dictionary<FlowKey, Shared>> _byOwner = [];
     private readonly HashSet<PersistenceId> _changed = [];
+
+    private bool _showsDenied;
+
+    /// <summary>Sets whether the flows that drop egress packets look them up in <see cref="PipelineTable.EgressDenied"/> first.</summary>
+    public void ShowDenied(bool shows)
+    {
+        if (shows == _showsDenied)
+            return;
+
+        _showsDenied = shows;
+        foreach (var (owner, flows) in _byOwner)
+        {
+            foreach (var (_, flow) in flows.Where(f => IsEgress(f.Key) && f.Value.Parts.Any(part => part.IsDrop)))
+            {
+                flow.Invalidate();
+                _changed.Add(owner);
+            }
+        }
+    }
 
     /// <summary>Adds parts. The same part may come from several sources, and stays until the last of them is gone.</summary>
     public void Add(IEnumerable<PolicyPart> parts)
@@ -50,11 +70,13 @@ internal sealed class SharedFlows(DropCopies copies)
         foreach (var owner in _changed)
         {
             yield return (owner, _byOwner.TryGetValue(owner, out var flows)
-                ? [.. flows.Select(f => f.Value.Make(f.Key, cookie)).OrderBy(f => f.Text.Id)]
+                ? [.. flows.Select(f => f.Value.Make(f.Key, cookie, _showsDenied && IsEgress(f.Key))).OrderBy(f => f.Text.Id)]
                 : []);
         }
         _changed.Clear();
     }
+
+    private static bool IsEgress(FlowKey flow) => flow.Table is (byte)PipelineTable.EgressAdmin or (byte)PipelineTable.EgressDefault;
 
     private sealed class Shared(DropCopies copies)
     {
@@ -93,18 +115,22 @@ internal sealed class SharedFlows(DropCopies copies)
             return true;
         }
 
-        public PlannedFlow Make(FlowKey key, ulong cookie) => _made ??= PlannedFlow.Of(new Flow
+        public void Invalidate() => _made = null;
+
+        public PlannedFlow Make(FlowKey key, ulong cookie, bool showsDenied) => _made ??= PlannedFlow.Of(new Flow
         {
-            Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(),
+            Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(showsDenied),
         });
 
         /// <summary>All conjunctions, or else the actions of the first rule. Rules that drop come first.</summary>
-        private ActionList Actions()
+        private ActionList Actions(bool showsDenied)
         {
             var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ThenBy(p => p.Rule).ToArray();
-            return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)]
-                : inOrder[0].IsDrop && copies != DropCopies.Logged ? PolicyFlows.DropAnd(copies == DropCopies.All)
-                : inOrder[0].Actions;
+            if (!inOrder[0].IsDrop)
+                return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
+
+            var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropAnd(copies == DropCopies.All);
+            return showsDenied ? [FlowAction.Resubmit((byte)PipelineTable.EgressDenied), .. drop] : drop;
         }
     }
 }

@@ -87,6 +87,7 @@ internal sealed class PolicyDryRun(
                 var isOpen = same.Any(c => c.Open) && source is not { IsGone: true } && target is not { IsGone: true };
                 yield return new Judged(network, connection, source, target, same.Min(c => c.First), last, isOpen)
                 {
+                    Domains = [.. same.SelectMany(c => c.Domains ?? []).Distinct()],
                     // Only the source's node sees a connection to a Service.
                     Node = isOfService ? seen.Vteps.GetValueOrDefault(both.First().By, []) : [],
                 };
@@ -104,9 +105,10 @@ internal sealed class PolicyDryRun(
         var (judgeNow, judgeThen) = (new PolicyEvaluator(now), new PolicyEvaluator(then));
         foreach (var c in judged.OrderByDescending(c => c.IsOpen).ThenByDescending(c => c.Last))
         {
+            judgeNow.NamesOf = judgeThen.NamesOf = _ => c.Domains;
             var (before, after) = (c.Refusal(judgeNow), c.Refusal(judgeThen));
             if (before is null && after is not null)
-                cut.Add(c.Decided(after, after.Reason, after.Remedy));
+                cut.Add(c.Decided(after, after.Reason, c.Domains is [var name, ..] ? after.RemedyFor(name) : after.Remedy));
             else if (before is not null && after is null)
                 allowed.Add(c.Decided(before, $"now: {before.Reason}", null));
         }
@@ -148,13 +150,15 @@ internal sealed class PolicyDryRun(
         /// <summary>The addresses of the source's node. Only needed if the target is a Service.</summary>
         public required ImmutableArray<IpAddress> Node { get; init; }
 
+        public required ImmutableArray<string> Domains { get; init; }
+
         /// <summary>Why the connection is not allowed; null if it is.</summary>
         public PolicyVerdict? Refusal(PolicyEvaluator evaluator) =>
             Ask(Source, PolicyDirection.Egress, evaluator) ?? Ask(Target, PolicyDirection.Ingress, evaluator);
 
         public TestedConnection Decided(PolicyVerdict by, string reason, string? remedy) => new(
-            Source?.Name ?? $"{Connection.Source}", Connection.Source, Target?.Name ?? $"{Connection.Target}", Connection.Target, Network, Connection.Service,
-            First, Last, IsOpen, reason, by.Rule is { } rule ? [rule.Policy] : by.Isolating, by.Rule?.Part, remedy);
+            Source?.Name ?? $"{Connection.Source}", Connection.Source, Target?.Name ?? Domains.FirstOrDefault() ?? $"{Connection.Target}", Connection.Target,
+            Network, Connection.Service, First, Last, IsOpen, reason, by.Rule is { } rule ? [rule.Policy] : by.Isolating, by.Rule?.Part, remedy);
 
         private PolicyVerdict? Ask(ClusterPods.Holder? end, PolicyDirection direction, PolicyEvaluator evaluator) =>
             end is not null && evaluator.State.Pods.GetValueOrDefault(PodPolicies.KeyOf(end.Pod.Namespace, end.Pod.Name, Network)) is { } its
