@@ -44,6 +44,7 @@ bgp         bird2                        bird
 tests       etcd-client                  etcdctl
 tests       iptables                     iptables-nft
 tests       libsqlite3-0                 libsqlite3.so.0
+tests       dnsmasq-base                 dnsmasq
 tests       tcpdump                      tcpdump
 tests       nfdump                       nfcapd
 tests       fish                         fish

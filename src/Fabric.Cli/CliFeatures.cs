@@ -1,5 +1,6 @@
 using Fabric.Bgp;
 using Fabric.Compatibility;
+using Fabric.DomainNames;
 using Fabric.Egress;
 using Fabric.Encryption;
 using Fabric.FlowRecords;
@@ -18,6 +19,7 @@ public static class CliFeatures
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyFeature.ForCommandLine(),
+        DomainNamesFeature.ForCommandLine(),
         VirtualIpsFeature.ForCommandLine(),
         ServicesFeature.ForCommandLine(),
         EgressFeature.ForCommandLine(),

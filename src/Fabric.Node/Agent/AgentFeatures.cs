@@ -6,6 +6,7 @@ using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
 using Fabric.Bgp.Agent;
 using Fabric.Compatibility.Agent;
+using Fabric.DomainNames.Agent;
 using Fabric.Egress.Agent;
 using Fabric.Encryption.Agent;
 using Fabric.FlowRecords.Agent;
@@ -26,6 +27,7 @@ public static class AgentFeatures
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyAgentFeature.ForAgent(),
+        DomainNamesAgentFeature.ForAgent(),
         VirtualIpsAgentFeature.ForAgent(),
         ServicesAgentFeature.ForAgent(),
         EgressAgentFeature.ForAgent(),

@@ -25,14 +25,20 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
     /// <summary>So many external addresses get boxes of their own.</summary>
     private const int MaxExternal = 3;
 
+    /// <summary>So many domain names get boxes of their own: those with the most connections.</summary>
+    private const int MaxDomains = 12;
+
     /// <param name="isCollapsed">Whether the boxes are namespaces; null: only if there are many workloads, and they are not all of one namespace.</param>
     public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool? isCollapsed)
     {
         // The kubelet's probes would join each node to each workload.
         var shown = records.Where(r => r.Flow is not { Source.Kind: TrafficEndKind.Node, Service: null } || r.Flow.Source.Node != r.Flow.Target.Node).ToArray();
-        var isFew = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e.Kind == TrafficEndKind.External).DistinctBy(e => e.Address)
-            .Count() <= MaxExternal;
-        var edges = EdgesOf(shown, end => Workload(end, isFew), hasServices: true);
+        var isFew = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e is { Kind: TrafficEndKind.External, Domain: null })
+            .DistinctBy(e => e.Address).Count() <= MaxExternal;
+        var domains = shown.Where(r => r.Flow.Target.Domain is not null).GroupBy(r => r.Flow.Target.Domain!)
+            .OrderByDescending(same => same.Sum(r => r.Counts.Connections)).ThenBy(same => same.Key, StringComparer.Ordinal).Take(MaxDomains)
+            .Select(same => same.Key).ToHashSet();
+        var edges = EdgesOf(shown, end => Workload(end, end.Domain is { } domain ? domains.Contains(domain) : isFew), hasServices: true);
         var isOfNamespaces = isCollapsed ?? edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices
             && shown.SelectMany(r => new[] { r.Flow.Source.Namespace, r.Flow.Target.Namespace }).OfType<string>().Distinct().Count() > 1;
         if (isOfNamespaces)
@@ -66,13 +72,14 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
     private static TrafficFilter FilterOf(TrafficVertex from, TrafficVertex to) => from.Filter with
     {
         Namespace = to.Filter.Namespace ?? from.Filter.Namespace, Pod = from.Filter.Pod ?? to.Filter.Pod,
-        Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address,
+        Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address, Domain = to.Filter.Domain,
     };
 
     private static TrafficVertex Workload(TrafficEnd end, bool namesExternal) => end switch
     {
         { Workload: not null } => new(end.WorkloadName, "workload", new TrafficFilter { Pod = end.WorkloadName }),
         { Kind: TrafficEndKind.Pod } => new($"{end.Address}", "pod", At(end.Address)),
+        { Domain: { } domain } when namesExternal => new(domain, "external", new TrafficFilter { Domain = domain }),
         { Kind: TrafficEndKind.External } when namesExternal => new($"{end}", "external", At(end.Address)),
         _ => Namespace(end),
     };

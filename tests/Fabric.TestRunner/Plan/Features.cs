@@ -10,6 +10,7 @@ internal static class Features
     {
         ["bgp"] = ["Bgp/*", "*RoutingSimulation"],
         ["cni"] = ["Cni*", "*Delegat*", "Chained*", "PrevResult", "*Attachment*", "PodTraffic"],
+        ["domain-names"] = ["DomainNames/*"],
         ["egress"] = ["Egress/*", "*/KubeProxyNftables"],
         ["encryption"] = ["Encryption/*"],
         ["flannel"] = ["*Flannel*"],

@@ -2,6 +2,8 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
+using Fabric.DomainNames;
+using Fabric.DomainNames.Agent;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -50,6 +52,11 @@ internal static class FlowRecordParts
     {
         var (state, pods, policies) =
             (services.GetRequiredService<Func<NodeState>>(), services.GetRequiredService<PodDirectory>(), services.GetService<IPolicyView>());
-        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None) { PolicyPods = [.. policies?.Pods ?? []] };
+        var dns = services.GetService<DnsRecorder>();
+        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None)
+        {
+            PolicyPods = [.. policies?.Pods ?? []],
+            Dns = dns?.State ?? DnsState.Empty,
+        };
     }
 }

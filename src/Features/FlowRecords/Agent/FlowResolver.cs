@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
+using Fabric.DomainNames;
 using Fabric.Entities;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
@@ -14,6 +15,8 @@ internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(Networ
 {
     /// <summary>The node's pods as policies see them; none while policies are off.</summary>
     public ImmutableArray<PodInfo> PolicyPods { get; init; } = [];
+
+    public DnsState Dns { get; init; } = DnsState.Empty;
 }
 
 /// <summary>Turns the datapath's sums into flow records, using only this node's local state. One thread at a time.</summary>
@@ -42,7 +45,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             yield break;
         (_now, _addresses) = (now, AddressMap.Of(now.State, _addresses));
         _frontends.Follow(now.State.Services);
-        _verdicts.Follow(now.State, now.Audited);
+        _verdicts.Follow(now.State, now.Audited, now.Dns);
         // The host's entries come first, because they decide which others are skipped.
         foreach (var (key, sum) in sums.OrderBy(s => s.Key.Zone != 0))
         {
@@ -81,7 +84,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
         };
         flow = flow with { OutboundSource = isDefault && key.DroppedAt is null && flow.HasEndpoint ? OutboundSourceOf(flow) : null };
-        return WithVerdicts(flow, key, sum.Counts, from);
+        return WithVerdicts(isDefault && IsOwnPod(flow.Source) ? _verdicts.WithDomain(flow) : flow, key, sum.Counts, from);
     }
 
     private bool IsRecorded(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)

@@ -1,3 +1,4 @@
+using Fabric.DomainNames;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -13,17 +14,60 @@ internal sealed class FlowVerdicts
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
     private ServiceEvaluator _services = new(new PolicyEvaluator(PolicyState.Empty), []);
     private AuditedPolicies _audited = AuditedPolicies.None;
+    private DnsIndex _dns = new(DnsState.Empty);
 
-    public void Follow(NodeState state, AuditedPolicies audited)
+    public void Follow(NodeState state, AuditedPolicies audited, DnsState dns)
     {
+        if (!ReferenceEquals(_dns.State, dns))
+            _dns = new DnsIndex(dns);
         if (!ReferenceEquals(_evaluator.State, state.Policies))
             _evaluator = new PolicyEvaluator(state.Policies);
         (_services, _audited) = (new ServiceEvaluator(_evaluator, state.Bridge.Configured), audited);
     }
 
-    /// <returns>Null if no policy selects the pod in this direction.</returns>
-    public TrafficDecision? Of(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection)
+    /// <summary>Names the external target of a flow from one of this node's pods. Of an address's names, one that the pod's rules allow comes first.</summary>
+    public TrafficFlow WithDomain(TrafficFlow flow)
     {
+        if (flow.Target.Kind != TrafficEndKind.External || _dns.State.Pods.IsEmpty)
+            return flow;
+
+        var (pod, connection) = (flow.Source, new ConnectionTuple(flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port));
+        var answers = TrustedAnswers(pod, connection).ToArray();
+        var answer = answers is [var only] ? only : answers.FirstOrDefault(a => Allows(pod, connection, a)) ?? answers.FirstOrDefault();
+        return answer is null ? flow
+            : flow with { Target = flow.Target with { Domain = answer.Name, Aliases = answer.Aliases.IsEmpty ? null : string.Join(',', answer.Aliases) } };
+    }
+
+    /// <summary>The decision for a connection that passed. It outlives its DNS answer, so expired answers count too.</summary>
+    /// <returns>Null if no policy selects the pod in this direction.</returns>
+    public TrafficDecision? Of(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
+        Evaluate(pod, network, direction, connection, TrustedAnswers(pod, connection).SelectMany(answer => answer.Names));
+
+    /// <summary>The decision for a dropped packet. The policies may have changed since, or its address may have been aggregated with others.</summary>
+    public TrafficDecision OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection)
+    {
+        if (Evaluate(pod, network, direction, connection, []) is not { Verdict: TrafficVerdict.Denied } ruling)
+            return s_unexplained;
+
+        var answers = network is null && direction == PolicyDirection.Egress ? _dns.Find($"{pod}", connection.Target) : [];
+        return answers.FirstOrDefault(answer => Allows(pod, connection, answer)) switch
+        {
+            { Status: DnsAnswerStatus.Expired } answer => ruling with { Reason = $"the DNS answer for {answer.Name} had expired" },
+            { Status: DnsAnswerStatus.Untrusted } answer => ruling with { Reason = $"{answer.Name} was resolved by the untrusted resolver {answer.Resolver}" },
+            { } answer => ruling with { Reason = $"the pod had no valid DNS answer for {answer.Name} yet" },
+            null => ruling,
+        };
+    }
+
+    private IEnumerable<DnsAnswer> TrustedAnswers(TrafficEnd pod, ConnectionTuple connection) =>
+        _dns.State.Pods.IsEmpty ? [] : _dns.Find($"{pod}", connection.Target).Where(answer => answer.Key.IsTrusted);
+
+    private bool Allows(TrafficEnd pod, ConnectionTuple connection, DnsAnswer answer) =>
+        Evaluate(pod, null, PolicyDirection.Egress, connection, answer.Names) is { Verdict: TrafficVerdict.Allowed };
+
+    private TrafficDecision? Evaluate(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection, IEnumerable<string> names)
+    {
+        _evaluator.NamesOf = _ => names;
         if (pod is not { Namespace: { } ns, Pod: { } name } || connection.Source.Bits == 0 || connection.Target.Bits == 0)
             return null;
         var key = PodPolicies.KeyOf(ns, name, network);
@@ -34,10 +78,6 @@ internal sealed class FlowVerdicts
         return audited is { IsAllowed: false } ? Describe(TrafficVerdict.Audit, audited)
             : (audited ?? enforced) is { Outcome: PolicyOutcome.Accepted } accepted ? Describe(TrafficVerdict.Allowed, accepted) : null;
     }
-
-    /// <summary>The decision for a dropped packet. The policies may have changed since, or its address may have been aggregated with others.</summary>
-    public TrafficDecision OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
-        Of(pod, network, direction, connection) is { Verdict: TrafficVerdict.Denied } ruling ? ruling : s_unexplained;
 
     private static TrafficDecision Describe(TrafficVerdict verdict, PolicyVerdict ruling) =>
         new(verdict, ruling.Reason, ruling.Rule?.Policy.ToString() ?? (ruling.Isolating.IsEmpty ? null : string.Join(", ", ruling.Isolating)),

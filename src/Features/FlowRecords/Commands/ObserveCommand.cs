@@ -39,12 +39,14 @@ internal sealed class ObserveCommand(CommonOptions common)
         new("--port", "-p") { Description = "Only flows to this port of the target or the Service", HelpName = "N" },
         new("--proto") { Description = "Only flows of this protocol", HelpName = "tcp|udp|sctp|icmp" },
         new("--verdict") { Description = "Only flows with this verdict", HelpName = "allowed|denied|audit" },
+        new("--domain") { Description = "Only flows to this domain name, or to all below it: '*.example.org'", HelpName = "NAME" },
     ];
 
     public static string[] Examples { get; } =
     [
         "fabric observe -n shop", "fabric observe --since 1h --top workloads", "fabric observe --since 7d --pod shop/db-0 --verdict denied --why",
         "fabric observe --since 10m --service shop/web -o json | jq .flow.target.pod", "fabric observe --journal incident.tar.gz --verdict denied",
+        "fabric observe --since 1d --domain '*.amazonaws.com'",
     ];
 
     public Command Make()

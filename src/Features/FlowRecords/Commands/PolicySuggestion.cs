@@ -70,16 +70,39 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         string name, string ns, IGrouping<string, Side> workload, bool isAudited, WorkloadSelectors selectors, SortedSet<string> notes)
     {
         var metadata = new JsonObject { ["name"] = name, ["namespace"] = ns };
+        var annotations = new JsonObject();
         if (isAudited)
-            metadata["annotations"] = new JsonObject { [Fabric.Policy.PolicyReader.Audit] = "true" };
+            annotations[Fabric.Policy.PolicyReader.Audit] = "true";
+        if (DomainsOf(workload.Where(IsByName), note => notes.Add($"{name}: {note}")) is { Length: > 0 } domains)
+            annotations[Fabric.Policy.PolicyReader.EgressDomains] = domains;
+        if (annotations.Count > 0)
+            metadata["annotations"] = annotations;
         var spec = new JsonObject { ["podSelector"] = Select(ns, workload.Key), ["policyTypes"] = new JsonArray("Ingress", "Egress") };
         // A pod can always reach its own node and itself, and its node can always reach it.
         var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null) && s.Peer != s.Pod);
-        foreach (var direction in needed.GroupBy(s => s.Direction).OrderBy(d => d.Key))
+        foreach (var direction in needed.Where(s => !IsByName(s)).GroupBy(s => s.Direction).OrderBy(d => d.Key))
             spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
         return new JsonObject { ["apiVersion"] = "networking.k8s.io/v1", ["kind"] = "NetworkPolicy", ["metadata"] = metadata, ["spec"] = spec };
 
         JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
+    }
+
+    private static bool IsByName(Side side) => side is { Direction: PolicyDirection.Egress, Flow.Service: null, Peer.Domain: { } domain }
+        && DomainPattern.Normalize(domain, out var problem) == domain && problem is null;
+
+    /// <summary>The value of the annotation that allows domain names.</summary>
+    private static string DomainsOf(IEnumerable<Side> sides, Action<string> note)
+    {
+        var entries = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var name in sides.GroupBy(s => s.Peer.Domain!, s => s.Flow))
+        {
+            if (name.Any(flow => flow.Port == 0))
+                note($"{name.Key} is allowed on all ports, because the pods used ICMP or another protocol without ports");
+            entries.UnionWith(name.Any(flow => flow.Port == 0) ? [name.Key]
+                : name.Select(flow => $"{name.Key}:{TrafficWords.Number(flow.Port)}{(flow.Protocol == PortRange.Tcp ? "" : $"/{flow.ProtocolName}")}"));
+        }
+
+        return string.Join(", ", entries);
     }
 
     /// <summary>One rule for each set of ports, with all peers that use exactly these.</summary>

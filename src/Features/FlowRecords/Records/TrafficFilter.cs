@@ -11,7 +11,7 @@ public sealed record TrafficFilter
     public static TrafficFilter All { get; } = new();
 
     /// <summary>The conditions' names in URLs and on the command line.</summary>
-    public static ImmutableArray<string> Parameters { get; } = ["namespace", "pod", "service", "address", "port", "proto", "verdict"];
+    public static ImmutableArray<string> Parameters { get; } = ["namespace", "pod", "service", "address", "port", "proto", "verdict", "domain"];
 
     public string? Namespace { get; init; }
 
@@ -29,6 +29,9 @@ public sealed record TrafficFilter
     public string? Protocol { get; init; }
 
     public TrafficVerdict? Verdict { get; init; }
+
+    /// <summary>A <see cref="DomainPattern"/> for the target's names.</summary>
+    public string? Domain { get; init; }
 
     /// <param name="valueOf">Gives the value of one of <see cref="Parameters"/>; null or empty if it is not set.</param>
     /// <exception cref="TrafficFilterException">A value is invalid.</exception>
@@ -60,6 +63,9 @@ public sealed record TrafficFilter
                 "audit" => TrafficVerdict.Audit,
                 _ => throw Invalid("verdict", "allowed, denied or audit"),
             },
+            Domain = Text("domain") is not { } domain ? null
+                : DomainPattern.Normalize(domain, out var problem) is var pattern && problem is null ? pattern
+                : throw Invalid("domain", "a domain name, such as api.example.org or '*.example.org'"),
         };
 
         string? Text(string name) => valueOf(name)?.Trim() is { Length: > 0 } text ? text : null;
@@ -69,7 +75,7 @@ public sealed record TrafficFilter
 
     public IEnumerable<(string Name, string Value)> ToParameters() =>
         Parameters.Zip([Namespace, Pod, Service, Address?.ToString(), Port?.ToString(CultureInfo.InvariantCulture), Protocol,
-            Verdict is { } verdict ? Names.Of(verdict) : null]).Where(p => p.Second is not null).Select(p => (p.First, p.Second!));
+            Verdict is { } verdict ? Names.Of(verdict) : null, Domain]).Where(p => p.Second is not null).Select(p => (p.First, p.Second!));
 
     public bool Matches(TrafficFlow flow) => Matches(flow, isPartial: false);
 
@@ -84,6 +90,7 @@ public sealed record TrafficFilter
         var mayBeMasqueraded = isPartial && flow.Source.Kind == TrafficEndKind.Node;
         return (Protocol is null || Protocol == flow.ProtocolName)
             && (Verdict is null || Verdict == flow.Verdict || isPartial)
+            && (Domain is null || flow.Target.Domains.Any(name => DomainPattern.Matches(Domain, name)))
             && (Port is null || Port == flow.Port || Port == flow.Service?.Port || mayHaveService)
             && (Service is null || IsCalled(Service, flow.Service?.Name) || mayHaveService)
             && (Address is not { } block || HasAddress(flow, block) || mayHaveService)

@@ -28,7 +28,10 @@ public static class RecordedConnections
             group record by (record.Flow.Network, Connection: connection) into same
             let key = same.Key.Connection
             select new RecordedConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
-                same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow))) into seen
+                same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow)))
+            {
+                Domains = same.SelectMany(r => r.Flow.Target.Domains).Distinct().ToImmutableArray() is { IsEmpty: false } domains ? domains : null,
+            } into seen
             orderby seen.Open descending, seen.Last descending
             select seen).ToList();
         return new ConnectionsAnswer(now, node, begins < since ? since : begins ?? now, Fault: null, traffic.LeftOut + Math.Max(0, connections.Count - limit),

@@ -61,7 +61,7 @@ internal sealed class OtlpSink : IFlowSink
         var (flow, counts) = (record.Flow, record.Counts);
         (string Name, object? Value)[] all =
         [
-            .. EndOf("source", flow.Source), .. EndOf("destination", flow.Target), ("destination.port", (int)flow.Port),
+            .. EndOf("source", flow.Source), .. EndOf("destination", flow.Target), ("destination.port", (int)flow.Port), ("server.address", flow.Target.Domain),
             ("network.transport", flow.ProtocolName), ("network.type", flow.Source.Address.IsV6 ? "ipv6" : "ipv4"),
             ("flow.start", Rfc3339TimeConverter.Text(record.First)), ("flow.end", Rfc3339TimeConverter.Text(record.Last)),
             ("flow.connections", counts.Connections), ("flow.packets", counts.Packets), ("flow.bytes", counts.Bytes),

@@ -1,0 +1,78 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Plans <see cref="DnsFlows"/> for the watched pods. The flows of addresses are in no plan; <see cref="AnswerLearner"/> keeps them.</summary>
+internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
+{
+    /// <summary>It sorts after the kind of ports, so a change that adds a pod names the pod first.</summary>
+    private const string OwnerKind = "resolver";
+
+    private static readonly PersistenceId s_bridge = new(OwnerKind, "bridge");
+
+    private readonly Dictionary<AttachmentId, WatchedPod> _planned = [];
+    private (NodeState State, ImmutableArray<WatchedPod> Pods) _watched = (NodeState.Initial, []);
+    private ImmutableArray<WatchedPod> _plannedPods = [];
+    private ImmutableArray<PlannedFlow> _ofBridge = [];
+    private NetworkParameters? _network;
+    private bool _hasMeters;
+    private bool _hasDomains;
+
+    /// <summary>Raised with the number of the addresses' flows whenever the reconciler has read the bridge.</summary>
+    public event Action<int>? Dumped;
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters)
+    {
+        (_network, _hasMeters, _plannedPods, _ofBridge) = (network, hasMeters, [], [.. DnsFlows.ForBridge(network).Select(PlannedFlow.Of)]);
+        _planned.Clear();
+    }
+
+    public Plan Update(Plan plan, NodeState state)
+    {
+        var pods = PodsIn(state);
+        if (pods == _plannedPods)
+            return plan;
+
+        _plannedPods = pods;
+        foreach (var gone in _planned.Keys.Except(pods.Select(pod => pod.Attachment)).ToArray())
+        {
+            _planned.Remove(gone);
+            plan = plan.Remove(OwnerOf(gone));
+        }
+
+        foreach (var pod in pods.Where(p => _planned.GetValueOrDefault(p.Attachment) is not { } known || (known.Port, known.IsHeld) != (p.Port, p.IsHeld)))
+        {
+            _planned[pod.Attachment] = pod;
+            plan = plan.SetItem(OwnerOf(pod.Attachment), [.. DnsFlows.For(_network!, pod, _hasMeters).Select(PlannedFlow.Of)]);
+        }
+
+        return pods.IsEmpty || _ofBridge.IsEmpty ? plan.Remove(s_bridge) : plan.SetItem(s_bridge, _ofBridge);
+    }
+
+    public IEnumerable<Meter> MetersOf(NodeState state) => PodsIn(state) is { IsEmpty: false } pods ? pods.SelectMany(DnsFlows.MetersOf) : [];
+
+    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    {
+        flows.RemoveAll(flow => flow is { Table: (byte)DnsLayout.LeaseTable } && flow.Cookie == DnsLayout.Cookie);
+        var ofAddresses = flows.RemoveAll(flow => flow.Cookie == DnsLayout.Cookie);
+        Dumped?.Invoke(ofAddresses);
+        return [];
+    }
+
+    private static PersistenceId OwnerOf(AttachmentId attachment) => new(OwnerKind, $"{attachment}");
+
+    private ImmutableArray<WatchedPod> PodsIn(NodeState state)
+    {
+        // Without rules, a change of the ports concerns no pod.
+        var isIdle = !recordsAll && ReferenceEquals(state.Policies.Rules, _watched.State.Policies.Rules) && !_hasDomains;
+        if (!isIdle && !WatchedPod.AreSameIn(state, _watched.State))
+            (_watched, _hasDomains) = ((state, [.. WatchedPod.In(state, recordsAll)]), state.Policies.HasDomains);
+        return _watched.Pods;
+    }
+}

@@ -1,0 +1,82 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using static Fabric.Datapath.Pipeline.PipelineSteps;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>The flows and meters that bring DNS answers to the agent. docs/ovs-pipeline.md explains them.</summary>
+internal static class DnsFlows
+{
+    /// <summary>After a crash of the agent, held answers are lost for this long. Resolvers retry after 1 to 5 s.</summary>
+    public const ushort LeaseSeconds = 2;
+
+    /// <summary>In Output, it is below the flows that undo translations.</summary>
+    private const ushort AnswerPriority = 300, HeldPriority = 200, FragmentPriority = 150, CopyPriority = 100;
+
+    /// <summary>A port's number is below this, and is the id of its bandwidth meter.</summary>
+    private const uint MeterStride = 0x8000;
+
+    public static FlowMod EndLease { get; } = FlowMod.Delete((byte)DnsLayout.LeaseTable);
+
+    /// <summary>
+    /// Renews the lease: one flow for each trusted resolver. Learning the same flow again only resets its age, whereas adding it would make Open vSwitch
+    /// revalidate all cached flows.
+    /// </summary>
+    public static PacketOut RenewLease(IEnumerable<IpAddress> resolvers) => new(new byte[60],
+    [
+        .. resolvers.Select(resolver => new LearnAction((byte)DnsLayout.LeaseTable, LearnedPart.Match(OxmField.EthType, resolver.IsV6 ? 0x86ddu : 0x0800),
+            LearnedPart.Match(resolver.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, resolver.Bits), LearnedPart.Load(DnsLayout.IsHeld, 1))
+        {
+            Priority = HeldPriority, HardTimeout = LeaseSeconds, Cookie = DnsLayout.Cookie,
+        }),
+    ]);
+
+    public static IEnumerable<Meter> MetersOf(WatchedPod pod) => pod.IsHeld ? [AnswerMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod)];
+
+    public static IEnumerable<Flow> For(NetworkParameters network, WatchedPod pod, bool hasMeters)
+    {
+        var cookie = new Cookie(DomainNamesFeature.FlowKind, FlowPlan.CauseOf(Port.Id(pod.Attachment)));
+        var toPod = Match.Any.Reg(RegisterLayout.OutPort, pod.Port);
+        var replies = toPod.CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel);
+        var toAgent = new ControllerAction(DnsLayout.ControllerId, hasMeters ? AnswerMeter(pod).Id : 0);
+        Match[] answers =
+        [
+            replies.CtNwProto(PortRange.Udp).CtTpDst(DnsLayout.DnsPort), replies.CtNwProto(PortRange.Tcp).CtTpDst(DnsLayout.DnsPort),
+            .. LaterFragments(network, replies.CtNwProto(PortRange.Udp)),
+        ];
+        var readLease = FlowAction.Resubmit((byte)DnsLayout.LeaseTable);
+        foreach (var match in answers)
+            yield return Flow(cookie, PipelineTable.Output, AnswerPriority, match, readLease, Goto(DnsLayout.AnswerTable));
+
+        yield return Flow(cookie, DnsLayout.AnswerTable, CopyPriority, toPod, FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort),
+            toAgent);
+        if (pod.IsHeld)
+            yield return Flow(cookie, DnsLayout.AnswerTable, HeldPriority, toPod.Reg(DnsLayout.IsHeld, 1), toAgent);
+        if (pod.IsHeld && hasMeters)
+        {
+            yield return Flow(cookie, PipelineTable.EgressDenied, CopyPriority, Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
+                new ControllerAction(DnsLayout.ControllerId, DeniedMeter(pod).Id));
+        }
+    }
+
+    /// <summary>The flows that all watched pods share: later fragments that are not from a trusted resolver go straight on.</summary>
+    public static IEnumerable<Flow> ForBridge(NetworkParameters network) => LaterFragments(network, Match.Any.Reg(DnsLayout.IsHeld, 0)).Select(other => Flow(
+        new Cookie(DomainNamesFeature.FlowKind, network.CauseSet), DnsLayout.AnswerTable, FragmentPriority, other, FlowAction.Output(RegisterLayout.OutPort)));
+
+    /// <summary>Sends a pod's packet through the pipeline again.</summary>
+    public static PacketOut Resend(uint port, ReadOnlyMemory<byte> frame) =>
+        new(frame, [FlowAction.Load(DnsLayout.IsResent, 1), FlowAction.Resubmit((byte)PipelineTable.Classifier)]) { InPort = new Ovs.OpenFlow.OfPort(port) };
+
+    /// <summary>On the userspace datapath they have no port, so only their source tells whether they belong to an answer.</summary>
+    private static IEnumerable<Match> LaterFragments(NetworkParameters network, Match match) =>
+        network.IsUserspace ? [match.Ip().IpFrag(IpFragment.Later), match.Ipv6().IpFrag(IpFragment.Later)] : [];
+
+    /// <summary>About 3,000 answers a second.</summary>
+    private static Meter AnswerMeter(WatchedPod pod) => new(MeterStride + pod.Port, RateKilobits: 4000, Meter.MaxControllerBurstKilobits);
+
+    /// <summary>About 100 SYN packets a second.</summary>
+    private static Meter DeniedMeter(WatchedPod pod) => new(2 * MeterStride + pod.Port, RateKilobits: 64, Meter.MaxControllerBurstKilobits);
+}

@@ -1,0 +1,260 @@
+using System.Collections.Concurrent;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Receives the pods' DNS answers, and releases each held one after its flows. Lives on the event loop.</summary>
+/// <remarks>
+/// The same loop renews the lease without which the bridge holds no answer. So DNS goes on if the agent dies or hangs (docs/decisions/0040).
+/// </remarks>
+internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
+    NodeFold fold, TimeProvider time, AgentLog log) : IAgentPart, IAddStep
+{
+    /// <summary>Packets only wait here while the event loop is busy. Beyond this, they are lost.</summary>
+    private const int MaxWaiting = 8192;
+
+    private static readonly TimeSpan s_renewal = TimeSpan.FromMilliseconds(500), s_addTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>The time between turns while a pod is over its budget.</summary>
+    private static readonly TimeSpan s_throttled = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>After the lease has ended, the datapath's cache holds answers until its next revalidation, which usually takes milliseconds.</summary>
+    private static readonly TimeSpan s_drain = TimeSpan.FromMilliseconds(300), s_stopTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly SynchronizationContext _loop = SynchronizationContext.Current
+        ?? throw new InvalidOperationException("the DNS interceptor must be created on the event loop that it runs on");
+
+    private readonly ConcurrentQueue<ReceivedPacket> _waiting = [];
+    private readonly AsyncSignal _wake = new();
+    private readonly ChangeSignal _leased = new();
+    private (object? Rules, bool HasDomains) _rules;
+    private PolicyState _programmed = PolicyState.Empty;
+    private long? _renewedAt;
+    private bool _isLoaded, _hasRecovered, _isResyncDue;
+    private int _isWoken, _lost;
+
+    /// <summary>Receives how long each held packet was in the agent.</summary>
+    public Action<TimeSpan>? Delivered { get; set; }
+
+    /// <summary>Why answers are not read, or their flows not installed; null if they are.</summary>
+    public string? Fault { get; private set; }
+
+    private bool HasDomains
+    {
+        get
+        {
+            if (fold.State.Policies is var policies && !ReferenceEquals(policies.Rules, _rules.Rules))
+                _rules = (policies.Rules, policies.HasDomains);
+            return _rules.HasDomains;
+        }
+    }
+
+    private TimeSpan Elapsed => time.GetElapsedTime(0);
+
+    private bool IsNeeded => fold.State.Bridge.Configured is not null && (options.RecordsAll || HasDomains || !learner.IsEmpty || _isResyncDue);
+
+    /// <summary>Reports the journal position up to which the planned flows are on the bridge.</summary>
+    public void Reconciled(long ordering)
+    {
+        if (ordering < fold.State.Ordering)
+            return;
+
+        _programmed = fold.State.Policies;
+        WakeIfNeeded();
+    }
+
+    /// <summary>Reports how many flows of addresses the reconciler has found on the bridge.</summary>
+    public void Dumped(int flows)
+    {
+        _isResyncDue |= flows != learner.Pods.Sum(pod => pod.FlowCount);
+        WakeIfNeeded();
+    }
+
+    /// <summary>The first pod with domain rules must not start before its answers are held.</summary>
+    public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
+    {
+        await fold.WhenFoldedAsync(fold.Journal.LastOrdering, cancellationToken);
+        if ((HasDomains || options.RecordsAll) && _renewedAt is null)
+            await _leased.UntilAsync(() => _renewedAt is not null, s_addTimeout, time, cancellationToken);
+        return null;
+    }
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        fold.Changed += WakeIfNeeded;
+        try
+        {
+            await TaskGroup.RunAsync(term => [KeepAsync(term), recorder.RunAsync(term)], cancellationToken);
+        }
+        finally
+        {
+            fold.Changed -= WakeIfNeeded;
+            await recorder.CloseAsync();
+        }
+    }
+
+    private void WakeIfNeeded()
+    {
+        if (IsNeeded)
+            _wake.Set();
+    }
+
+    private async Task KeepAsync(CancellationToken cancellationToken)
+    {
+        var (backoff, wasNeeded) = (new Backoff(TimeSpan.FromMilliseconds(20), TimeSpan.FromMilliseconds(500)), IsNeeded);
+        while (true)
+        {
+            while (!IsNeeded)
+                await _wake.WaitAsync(cancellationToken);
+            if (!_isLoaded)
+                await LoadAsync(wasNeeded, cancellationToken);
+
+            try
+            {
+                await using var channel = await connect(fold.State.Bridge.Configured!.Bridge, Receive, cancellationToken);
+                backoff.Reset();
+                await ServeAsync(channel, cancellationToken);
+            }
+            catch (OpenFlowException e)
+            {
+                Fault = $"DNS answers are not read: {e.Message}";
+                await Task.Delay(backoff.Next(), time, cancellationToken);
+            }
+        }
+    }
+
+    private async Task LoadAsync(bool hasMissedAnswers, CancellationToken cancellationToken)
+    {
+        await recorder.LoadAsync(cancellationToken);
+        learner.Restore(fold.State, hasMissedAnswers, time.GetUtcNow());
+        _isLoaded = true;
+        await resolvers.StartAsync(
+            recorder.State.Pods.Values.SelectMany(pod => pod.All).Where(a => a.Status == DnsAnswerStatus.Valid).Select(a => a.Resolver).OfType<IpAddress>(),
+            cancellationToken);
+    }
+
+    /// <summary>Returns when no pod needs it any more.</summary>
+    private async Task ServeAsync(IDnsChannel channel, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ResynchronizeAsync(channel, cancellationToken);
+            await LearnAsync(channel, cancellationToken);
+        }
+        finally
+        {
+            await StopAsync(channel);
+        }
+    }
+
+    private async Task LearnAsync(IDnsChannel channel, CancellationToken cancellationToken)
+    {
+        while (IsNeeded)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (_isResyncDue)
+                await ResynchronizeAsync(channel, cancellationToken);
+
+            var renews = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewal;
+            var batch = await TurnAsync(channel, renews, cancellationToken);
+            if (renews)
+            {
+                _renewedAt = time.GetTimestamp();
+                _leased.Raise();
+            }
+
+            if (!batch.HasMore && s_renewal - time.GetElapsedTime(_renewedAt!.Value) is { Ticks: > 0 } rest)
+                await _wake.WaitAsync(batch.HasWaiting ? s_throttled : rest, time, cancellationToken);
+        }
+    }
+
+    private async Task<DnsBatch> TurnAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        learner.Follow(fold.State, _programmed, now);
+        learner.Statistics.Unread += Interlocked.Exchange(ref _lost, 0);
+        Volatile.Write(ref _isWoken, 0);
+        for (var count = _waiting.Count; count > 0 && _waiting.TryDequeue(out var received); count--)
+            learner.Receive(received);
+
+        var batch = learner.Turn(now, Elapsed);
+        if (renewsLease)
+            batch.Packets.Add(DnsFlows.RenewLease(resolvers.All));
+
+        await SendAsync(channel, batch.Changes, batch.Packets, cancellationToken);
+        foreach (var since in batch.HeldSince)
+            Delivered?.Invoke(Elapsed - since);
+        return batch;
+    }
+
+    private async Task ResynchronizeAsync(IDnsChannel channel, CancellationToken cancellationToken)
+    {
+        var flows = await channel.DumpAsync(cancellationToken);
+        var now = time.GetUtcNow();
+        learner.Follow(fold.State, _programmed, now);
+        if (!_hasRecovered)
+            learner.Recover(flows, now);
+
+        (_hasRecovered, _isResyncDue, Fault) = (true, false, null);
+        await SendAsync(channel, learner.Resynchronize(flows), [], cancellationToken);
+    }
+
+    private async Task SendAsync(IDnsChannel channel, List<FlowMod> changes, List<PacketOut> packets, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await channel.SendAsync(changes, packets, cancellationToken);
+        }
+        catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
+        {
+            // The next audit finds a flow missing, and it is sent again.
+            if (Fault is null)
+                log.Warn($"Open vSwitch refuses the flow of a resolved address: {e.Message}");
+            Fault = $"Open vSwitch refuses flows of resolved addresses ({e.ErrorName})";
+        }
+    }
+
+    /// <summary>Ends the lease, and releases all that is held, so that a restart loses no answer.</summary>
+    private async Task StopAsync(IDnsChannel channel)
+    {
+        _renewedAt = null;
+        using var late = new CancellationTokenSource(s_stopTimeout, time);
+        try
+        {
+            await channel.SendAsync([DnsFlows.EndLease], [], late.Token);
+            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drain / 10, time, late.Token))
+            {
+                var batch = await TurnAsync(channel, renewsLease: false, late.Token);
+                lastHeld = batch.HeldSince.Count > 0 ? time.GetTimestamp() : lastHeld;
+                if (batch.HasMore)
+                    _wake.Set();
+                else if (time.GetElapsedTime(lastHeld) >= s_drain && _waiting.IsEmpty && !batch.HasWaiting)
+                    return;
+            }
+        }
+        catch (Exception e) when (e is OpenFlowException or OperationCanceledException)
+        {
+            // The lease expires by itself.
+        }
+    }
+
+    /// <summary>Runs on the connection's thread.</summary>
+    private void Receive(PacketIn packet)
+    {
+        if (_waiting.Count < MaxWaiting)
+            _waiting.Enqueue(new ReceivedPacket(packet, Elapsed));
+        else
+            Interlocked.Increment(ref _lost);
+
+        if (Interlocked.Exchange(ref _isWoken, 1) == 0)
+            _loop.Post(static wake => ((AsyncSignal)wake!).Set(), _wake);
+    }
+}

@@ -1,0 +1,45 @@
+using Fabric.Agent.Endpoints;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>The admin routes for DNS answers and their events.</summary>
+internal sealed class DnsRoutes(NodeReader reader, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers, TimeProvider time) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new(DomainNamesFeature.Path, DomainsAsync, "at"),
+        new(AdminPaths.Events, EventsAsync)
+        {
+            When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(DnsHistory.Instance.Events),
+            ChecksParameters = true,
+        },
+    ];
+
+    private async Task DomainsAsync(AdminRequest request)
+    {
+        var answer = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => DomainsAnswer.OfAsync(past, request.Aborted), request.Aborted)
+            : await PresentAsync(request.Aborted);
+        await request.WriteAsync(answer, DomainsAnswerJson.Default.DomainsAnswer);
+    }
+
+    /// <summary>From the learner, because the recorder gets renewals late.</summary>
+    private async Task<DomainsAnswer> PresentAsync(CancellationToken cancellationToken)
+    {
+        var (pods, trusted) = await reader.OnLoopAsync(() => Task.FromResult((
+            learner.Pods.Select(pod => new PodAnswersChanged(pod.Attachment, pod.Pod, [.. pod.Answers.All], [], [])).ToArray(), resolvers.All)),
+            cancellationToken);
+        return DomainsAnswer.Of((await reader.ReadAsync(cancellationToken)).Now, DnsState.Empty.Apply(new DnsAnswersChanged([.. pods], [])), trusted);
+    }
+
+    private Task EventsAsync(AdminRequest request)
+    {
+        var query = JournalRoutes.EventQueryOf(request, time.GetUtcNow());
+        var events = recorder.Events
+            ?? throw new AdminException(400, "this agent has read no DNS answers: no rule has domain names, and --dns-records is off", "kind", query.Kind);
+        return new EventStream(events, DnsEvents.Catalog, query, new EventFilter(query, DnsEvents.Catalog))
+            .WriteAsync(request.Context.Response, request.Aborted);
+    }
+}

@@ -1,0 +1,53 @@
+using Fabric.Agent.Endpoints;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Reports what keeps rules with domain names from working, in <c>fabric status</c> and in the NodeNetwork.</summary>
+internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers) : IStatusSource
+{
+    /// <summary>An eviction, or an untrusted or unread answer, is reported for this long.</summary>
+    private static readonly TimeSpan s_recent = TimeSpan.FromMinutes(10);
+
+    public AgentStatus AddTo(AgentStatus status)
+    {
+        if (!learner.Pods.Any(pod => pod.Watched is not null))
+            return status;
+
+        var faults = Faults(status.At).ToArray();
+        return status.WithConditions(faults.Select(fault => fault.Message)).WithObjectCondition(faults is [var first, ..]
+            ? new NodeCondition(DomainNamesFeature.Condition, false, first.Reason, string.Join("; ", faults.Select(fault => fault.Message)))
+            : new NodeCondition(DomainNamesFeature.Condition, true, "Learning", $"DNS answers count if they come from {string.Join(", ", resolvers.All)}"));
+    }
+
+    private IEnumerable<(string Reason, string Message)> Faults(DateTimeOffset now)
+    {
+        if (interceptor.Fault is { } fault)
+            yield return ("SwitchFault", fault);
+        if (resolvers.All.IsEmpty)
+        {
+            yield return ("NoResolver",
+                "no DNS answer counts, because no Service in kube-system has the label k8s-app=kube-dns: name the resolvers with --dns-resolvers");
+        }
+
+        if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && now - at < s_recent && !resolvers.Contains(resolver))
+        {
+            yield return ("UntrustedResolver",
+                $"pod {pod} resolves allowed names with {resolver}, whose answers don't count: use the cluster's DNS, or add it to --dns-resolvers");
+        }
+
+        if (learner.Statistics.LastEviction is var (evictedAt, full, limit) && now - evictedAt < s_recent)
+        {
+            yield return ("Evicting",
+                $"pod {full} has lost allowed addresses before they expired: raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
+        }
+
+        if (learner.Statistics.LastUnread is var (unreadAt, fast) && now - unreadAt < s_recent)
+        {
+            yield return ("RateLimited",
+                $"answers to pod {fast} were not read, and allow nothing: it must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
+        }
+
+        if (recorder.Fault is { } unwritten)
+            yield return ("JournalFault", $"DNS answers can't be journalled: {unwritten}");
+    }
+}

@@ -1,0 +1,60 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Its parts open no file, connection or watch until a pod's answers are needed.</summary>
+public sealed class DomainNamesAgentFeature : AgentFeature
+{
+    public override IEnumerable<OptionSpec> Options => DnsOptions.Specs;
+
+    public static IContribution[] ForAgent() => [.. DomainNamesFeature.ForJournals(), new DomainNamesAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(DnsOptions.Read(values));
+
+    public override void CheckOptions(NodeOptions options, OptionValues values)
+    {
+        if (options is { Kubernetes: null, Dns: { RecordsAll: true, Resolvers.IsEmpty: true } })
+            values.Fail("dns-records", "without Kubernetes no resolver is known; name them with --dns-resolvers");
+    }
+
+    public override IFlowSource NewFlowSource(NodeOptions options) => new DnsFlowSource(options.Dns.RecordsAll);
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
+        .AddPart(s => s.Make<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.OfNodeLocalCache))
+        .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>()))
+        .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains))
+        .AddPart(s =>
+        {
+            var (ovs, time) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<TimeProvider>());
+            var interceptor = s.Make<DnsInterceptor>(options.Dns,
+                (DnsConnector)((bridge, received, token) => OvsDnsChannel.ConnectAsync(options.OvsRunDir, bridge, received, ovs.PurgeSoon, time, token)));
+            var reconciler = s.GetRequiredService<Reconciler>();
+            reconciler.Reconciled += () => interceptor.Reconciled(reconciler.ReconciledOrdering);
+            s.GetRequiredService<FlowPlan>().Sources.OfType<DnsFlowSource>().Single().Dumped += interceptor.Dumped;
+            interceptor.Delivered = s.GetService<NodeMetrics>() is { } metrics ? DnsMetrics.HoldObserver(metrics) : null;
+            return interceptor;
+        })
+        .AddSingleton<IAddStep>(s => s.GetRequiredService<DnsInterceptor>())
+        .AddSingleton<DnsStatus>().AddStatus<DnsStatus>()
+        .AddSingleton<IMetricSource, DnsMetrics>()
+        .AddSingleton<IAdminRoutes, DnsRoutes>();
+
+    private static Task<FeatureJournalWriter> OpenJournalAsync(IServiceProvider s, CancellationToken cancellationToken)
+    {
+        var options = s.GetRequiredService<NodeOptions>();
+        return FeatureJournalWriter.OpenAsync(DnsHistory.Instance, s.GetRequiredService<StateDirectory>(),
+            file => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, file, options.NodeName, options.Dns.Retention, s.GetRequiredService<EntityHost>(),
+                s.GetRequiredService<NodeFold>().Clock, cancellationToken),
+            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+    }
+}

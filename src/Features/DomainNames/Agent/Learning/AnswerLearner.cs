@@ -1,0 +1,269 @@
+using System.Collections.Immutable;
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+using Fabric.Policy.Agent;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Turns DNS answers into flows and journal entries. It has no clock and does no I/O. Lives on the event loop.</summary>
+/// <param name="isTrusted">Whether a resolver's answers count.</param>
+internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Func<IpAddress, bool> isTrusted)
+{
+    /// <summary>Pods take turns, so a flood of one delays the others by this many packets at most.</summary>
+    private const int PacketsPerTurn = 16;
+
+    private const int ExpiriesPerTurn = 64, MaxUnread = 1024;
+
+    /// <summary>The TTL that is assumed for an answer that the agent has missed, or that a crash has kept from the journal.</summary>
+    private const int UnknownTtlSeconds = 600;
+
+    /// <summary>A packet waits this long for its pod's <see cref="AddressBudget"/>, and is then released unread.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>Flow records name a deleted pod's last connections after it is gone.</summary>
+    private static readonly TimeSpan s_keptAfterPod = TimeSpan.FromMinutes(2);
+
+    private readonly SortedDictionary<AttachmentId, PodLearner> _pods = [];
+    private readonly Dictionary<uint, PodLearner> _byPort = [];
+    private DnsBatch _batch = new();
+    private (NodeState Latest, PolicyState Programmed) _followed = (NodeState.Initial, PolicyState.Empty);
+    private PolicyEvaluator _evaluator = new(PolicyState.Empty);
+    private uint _fragmentId;
+    private bool _isRestoring;
+    private DateTimeOffset _now;
+
+    public DnsStatistics Statistics { get; } = new();
+
+    public IEnumerable<PodLearner> Pods => _pods.Values;
+
+    public bool IsEmpty => _pods.Count == 0;
+
+    /// <summary>Takes the journal's answers. Call it once, before anything else.</summary>
+    /// <param name="hasMissedAnswers">Whether the pods went on while no agent read their answers, so that valid ones may have been renewed.</param>
+    public void Restore(NodeState state, bool hasMissedAnswers, DateTimeOffset now)
+    {
+        var recorded = recorder.State;
+        foreach (var (attachment, pod) in recorded.Pods)
+            _pods[attachment] = new PodLearner(attachment, pod.Pod, options, Changed);
+        Follow(state, state.Policies, now);
+
+        _isRestoring = true;
+        foreach (var (attachment, pod) in recorded.Pods)
+        {
+            var table = _pods[attachment].Answers;
+            foreach (var answer in pod.All.OrderBy(answer => answer.At))
+                table.Add(answer);
+            foreach (var answer in table.All.Where(a => hasMissedAnswers && a.Status == DnsAnswerStatus.Valid).ToArray())
+                table.Add(answer with { Expires = ExpiryOf(Math.Max(answer.TtlSeconds, UnknownTtlSeconds), now) });
+        }
+
+        _isRestoring = false;
+    }
+
+    /// <param name="programmed">The policies that the bridge is known to have. Their clauses stay until it has the latest ones.</param>
+    public void Follow(NodeState latest, PolicyState programmed, DateTimeOffset now)
+    {
+        if (WatchedPod.AreSameIn(latest, _followed.Latest) && HaveSameRules(programmed, _followed.Programmed))
+            return;
+
+        _followed = (latest, programmed);
+        var watched = WatchedPod.In(latest, options.RecordsAll).ToDictionary(pod => pod.Attachment);
+        foreach (var pod in watched.Values.Where(pod => !_pods.ContainsKey(pod.Attachment)))
+            _pods[pod.Attachment] = new PodLearner(pod.Attachment, pod.Pod, options, Changed);
+
+        var (clauses, earlier) = (ClausesOf(latest.Policies), HaveSameRules(programmed, latest.Policies) ? null : ClausesOf(programmed));
+        _byPort.Clear();
+        foreach (var pod in _pods.Values)
+        {
+            var its = watched.GetValueOrDefault(pod.Attachment);
+            var own = its is null ? DomainClauses.None : DomainClauses.Of(pod.Pod, latest.Policies, clauses);
+            pod.Follow(its, its is null || earlier is null ? own : own.With(DomainClauses.Of(pod.Pod, programmed, earlier)), now);
+            if (its is not null)
+                _byPort[its.Port] = pod;
+        }
+
+        static Dictionary<uint, DomainClause> ClausesOf(PolicyState policies) => DomainClauses.In(PolicyFlowSource.DomainClausesOf(policies), policies);
+    }
+
+    /// <summary>Takes the addresses that a previous agent has allowed but not journalled.</summary>
+    public void Recover(IEnumerable<Flow> flows, DateTimeOffset now)
+    {
+        var bySource = _byPort.Values.SelectMany(pod => pod.Watched!.Addresses.Select(address => (address, pod))).ToDictionary();
+        foreach (var flow in flows)
+        {
+            if (DomainClauses.EndsOf(flow.Match) is not var (source, target) || !bySource.TryGetValue(source, out var pod))
+                continue;
+
+            var rules = flow.Actions.OfType<ConjunctionAction>().Select(c => _followed.Latest.Policies.Rules.GetValueOrDefault(c.Id)?.Domain).OfType<string>();
+            foreach (var pattern in rules)
+            {
+                if (!pod.Answers.Find(target).Any(a => a.Status == DnsAnswerStatus.Valid && a.Names.Any(name => DomainPattern.Matches(pattern, name))))
+                    pod.Answers.Add(new DnsAnswer(pattern, [], target, null, now, 0, ExpiryOf(UnknownTtlSeconds, now), DnsAnswerStatus.Valid));
+            }
+        }
+    }
+
+    /// <summary>The changes after which a bridge with these flows has the wanted ones.</summary>
+    public List<FlowMod> Resynchronize(IReadOnlyList<Flow> actual)
+    {
+        foreach (var pod in _pods.Values)
+            pod.TakeChanges([]);
+
+        var (wanted, there) = (_pods.Values.SelectMany(pod => pod.Installed).ToArray(), actual.ToHashSet());
+        var keys = wanted.Select(flow => flow.Key).ToHashSet();
+        return [.. wanted.Where(flow => !there.Contains(flow)).Select(FlowMod.Add),
+            .. actual.Where(flow => !keys.Contains(flow.Key)).Select(flow => FlowMod.DeleteStrict(flow.Key))];
+    }
+
+    public void Receive(ReceivedPacket received)
+    {
+        var pod = _byPort.GetValueOrDefault(Value(received.Packet, IsDenied(received.Packet) ? OxmField.InPort : RegisterLayout.OutPort.Field));
+        if (pod?.Unread.Count < MaxUnread)
+        {
+            pod.Unread.Enqueue(received);
+            return;
+        }
+
+        if (pod is not null)
+            Skip(pod, received.Packet);
+        Release(received, pod);
+    }
+
+    /// <summary>Reads some packets of each pod, and expires some answers.</summary>
+    /// <param name="elapsed">The monotonic clock.</param>
+    public DnsBatch Turn(DateTimeOffset now, TimeSpan elapsed)
+    {
+        _now = now;
+        List<PodLearner>? gone = null;
+        foreach (var pod in _pods.Values)
+        {
+            Read(pod, now, elapsed);
+            pod.Answers.Expire(now, ExpiriesPerTurn);
+            pod.TakeChanges(_batch.Changes);
+            _batch.HasMore |= pod.Answers.IsDue(now) || pod.Unread.Count > 0 && pod.Budget.AvailableAt <= elapsed;
+            _batch.HasWaiting |= pod.Unread.Count > 0;
+            if (now - pod.UnwatchedAt >= s_keptAfterPod && pod.Unread.Count == 0)
+                (gone ??= []).Add(pod);
+        }
+
+        foreach (var pod in gone ?? [])
+        {
+            _pods.Remove(pod.Attachment);
+            recorder.Forget(pod.Attachment);
+        }
+
+        (var batch, _batch) = (_batch, new DnsBatch());
+        return batch;
+    }
+
+    private static bool HaveSameRules(PolicyState one, PolicyState other) => ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods);
+
+    private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PipelineTable.EgressDenied;
+
+    private static bool IsSet(PacketIn packet, Subfield bit) => (Value(packet, bit.Field) >> bit.Offset & 1) != 0;
+
+    private static uint Value(PacketIn packet, OxmField field) => (uint)(packet.Metadata.Find(field)?.Value ?? 0);
+
+    private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
+
+    private void Read(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
+    {
+        for (var left = PacketsPerTurn; left > 0 && pod.Unread.TryPeek(out var received); left--)
+        {
+            var isThrottled = pod.Budget.AvailableAt > elapsed;
+            if (isThrottled && elapsed - received.At < s_maxWait)
+                return;
+
+            if (isThrottled)
+                Skip(pod, received.Packet);
+            else if (IsDenied(received.Packet))
+                ResendIfAllowed(pod, received.Packet);
+            else
+                Learn(pod, received.Packet, now, elapsed);
+            Release(pod.Unread.Dequeue(), pod);
+        }
+    }
+
+    private void Skip(PodLearner pod, PacketIn packet)
+    {
+        if (IsDenied(packet))
+            return;
+
+        Statistics.Unread++;
+        Statistics.LastUnread = (_now, pod.Pod);
+    }
+
+    private void Learn(PodLearner pod, PacketIn received, DateTimeOffset now, TimeSpan elapsed)
+    {
+        if (IpPacket.Read(received.Frame) is not { } packet)
+            return;
+
+        var isValid = isTrusted(packet.Source);
+        // Untrusted answers only explain denials by rules with domain names.
+        if (!isValid && pod.Answers.Clauses.All.IsEmpty)
+            return;
+
+        var services = _followed.Latest.Bridge.Configured?.ServiceCidrs ?? [];
+        foreach (var message in pod.Reader.Read(packet, now))
+        {
+            var response = DnsResponse.Read(message);
+            _ = response is null ? Statistics.Malformed++ : isValid ? Statistics.Trusted++ : Statistics.Untrusted++;
+            // Rules see a Service's endpoints, and never its ClusterIP.
+            foreach (var (address, ttl) in response?.Addresses.Where(a => a.Address.Bits != 0 && !services.Any(cidr => cidr.Contains(a.Address))) ?? [])
+            {
+                var answer = new DnsAnswer(response!.Name, response.Aliases, address, packet.Source, now, ttl, ExpiryOf(ttl, now),
+                    isValid ? DnsAnswerStatus.Valid : DnsAnswerStatus.Untrusted);
+                if (pod.Answers.Add(answer))
+                    pod.Budget.Spend(elapsed);
+                if (!isValid && pod.Answers.Clauses.Match(answer))
+                    Statistics.LastUntrusted = (now, pod.Pod, packet.Source);
+            }
+        }
+    }
+
+    /// <summary>Gives the pod a held packet. It already has a copied one.</summary>
+    private void Release(ReceivedPacket received, PodLearner? pod)
+    {
+        if (!IsSet(received.Packet, DnsLayout.IsHeld))
+            return;
+
+        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(Value(received.Packet, RegisterLayout.OutPort.Field)))];
+        _batch.Packets.AddRange(FramesOf(received.Packet, pod).Select(frame => new PacketOut(frame, toPod)));
+        _batch.HeldSince.Add(received.At);
+    }
+
+    /// <summary>The datapath caches a drop, and goes on dropping for some milliseconds after a flow has allowed the address.</summary>
+    private void ResendIfAllowed(PodLearner pod, PacketIn denied)
+    {
+        var policies = _followed.Latest.Policies;
+        if (pod.Watched is null || IsSet(denied, RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } own
+            || DroppedPacket.Of(denied with { Table = (byte)PipelineTable.EgressDefault }) is not { Connection: var connection }
+            || pod.Answers.Find(connection.Target).Where(answer => answer.Status == DnsAnswerStatus.Valid).ToArray() is not [_, ..] answers)
+            return;
+
+        _evaluator = ReferenceEquals(_evaluator.State, policies) ? _evaluator : new PolicyEvaluator(policies);
+        _evaluator.NamesOf = _ => answers.SelectMany(answer => answer.Names);
+        // A later fragment has no port, and is useless without the first.
+        if (IpPacket.Read(denied.Frame) is { Fragment.Offset: > 0 } || _evaluator.Evaluate(own, PolicyDirection.Egress, connection).Rule?.Domain is not null)
+            _batch.Packets.AddRange(FramesOf(denied, pod).Select(frame => DnsFlows.Resend(pod.Watched.Port, frame)));
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> FramesOf(PacketIn packet, PodLearner? pod) =>
+        IpPacket.Split(packet.Frame, pod?.Watched?.MtuBytes ?? _followed.Latest.Bridge.Configured!.MtuBytes, ++_fragmentId);
+
+    private void Changed(PodLearner pod, DnsAnswer answer, AnswerChange change)
+    {
+        if (_isRestoring && change == AnswerChange.Set)
+            return;
+
+        recorder.Record(pod.Attachment, pod.Pod, answer, change);
+        if (change is AnswerChange.Set or AnswerChange.Forgotten || !pod.Answers.Clauses.Match(answer))
+            return;
+
+        _ = change == AnswerChange.EvictedByNames ? Statistics.EvictedByNames++ : Statistics.EvictedByAddresses++;
+        Statistics.LastEviction = (_now, pod.Pod, change);
+    }
+}

@@ -1,0 +1,29 @@
+using Fabric.Messages;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Counts since the agent's start, and the latest events that need an operator. Lives on the event loop.</summary>
+internal sealed class DnsStatistics
+{
+    /// <summary>Messages of trusted resolvers, with or without addresses.</summary>
+    public long Trusted { get; set; }
+
+    public long Untrusted { get; set; }
+
+    public long Malformed { get; set; }
+
+    /// <summary>Packets that were not read, because too many were waiting.</summary>
+    public long Unread { get; set; }
+
+    public (DateTimeOffset At, string Pod)? LastUnread { get; set; }
+
+    /// <summary>Addresses that a rule allowed, and that <c>--dns-max-names</c> has displaced.</summary>
+    public long EvictedByNames { get; set; }
+
+    public long EvictedByAddresses { get; set; }
+
+    public (DateTimeOffset At, string Pod, AnswerChange Limit)? LastEviction { get; set; }
+
+    /// <summary>The last untrusted answer for a name that a rule allows.</summary>
+    public (DateTimeOffset At, string Pod, IpAddress Resolver)? LastUntrusted { get; set; }
+}

@@ -1,0 +1,95 @@
+using System.Buffers.Binary;
+using Fabric.Messages;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Finds the DNS messages in the packets that resolvers send to one pod. It reassembles fragments and TCP streams, in bounded memory.</summary>
+internal sealed class MessageReader
+{
+    /// <summary>Beyond these limits, the oldest unfinished datagram or stream is given up.</summary>
+    private const int MaxOpen = 256, MaxBytes = 1 << 20;
+
+    private const int UdpBytes = 8, TcpBytes = 20;
+    private const byte Fin = 1, Syn = 2, Rst = 4;
+
+    /// <summary>A sender reuses the identification of IPv4 fragments.</summary>
+    private static readonly TimeSpan s_fragmentTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly OrderedDictionary<Key, Open> _open = [];
+
+    /// <returns>The messages that this packet completes.</returns>
+    public List<ReadOnlyMemory<byte>> Read(IpPacket packet, DateTimeOffset now)
+    {
+        var payload = packet.Fragment is { } fragment ? Defragment(packet, fragment, now) : packet.Payload;
+        var bytes = payload.Span;
+        var messages = packet.Protocol switch
+        {
+            PortRange.Udp when bytes.Length >= UdpBytes && U16(bytes, 4) is >= UdpBytes and var length && length <= bytes.Length => [payload[UdpBytes..length]],
+            PortRange.Tcp when bytes.Length >= TcpBytes && (bytes[12] >> 4) * 4 is >= TcpBytes and var header && header <= bytes.Length =>
+                ReadSegment(new Key(packet.Source, U16(bytes, 2), IsStream: true), bytes[13], BinaryPrimitives.ReadUInt32BigEndian(bytes[4..]),
+                    payload[header..], now),
+            _ => [],
+        };
+
+        var isGrowing = packet is not { Fragment: null, Protocol: PortRange.Udp };
+        while (isGrowing && (_open.Count > MaxOpen || _open.Values.Sum(open => open.Parts.Bytes) > MaxBytes))
+            _open.RemoveAt(0);
+        return messages;
+    }
+
+    /// <returns>Empty until the datagram is complete.</returns>
+    private ReadOnlyMemory<byte> Defragment(IpPacket packet, IpFragmentHeader fragment, DateTimeOffset now)
+    {
+        var key = new Key(packet.Source, fragment.Id, IsStream: false);
+        if (!_open.TryGetValue(key, out var datagram) || now - datagram.Since > s_fragmentTimeout)
+            _open[key] = datagram = new Open(new Reassembly(0), now);
+        if (!fragment.HasMore)
+            datagram.End = (uint)(fragment.Offset + packet.Payload.Length);
+
+        var hasRoom = datagram.Parts.Add((uint)fragment.Offset, packet.Payload);
+        if (hasRoom && datagram.Parts.Next != datagram.End)
+            return default;
+
+        _open.Remove(key);
+        return hasRoom ? datagram.Parts.InOrder : default;
+    }
+
+    /// <summary>Each message follows its length in two bytes (RFC 1035, 4.2.2). A stream that began earlier is read as if a message began here.</summary>
+    private List<ReadOnlyMemory<byte>> ReadSegment(Key key, byte flags, uint sequence, ReadOnlyMemory<byte> data, DateTimeOffset now)
+    {
+        var isSyn = (flags & Syn) != 0;
+        if (!_open.Remove(key, out var stream) && !isSyn && data.IsEmpty)
+            return [];
+
+        sequence += isSyn ? 1u : 0;
+        stream = isSyn || stream is null ? new Open(new Reassembly(sequence), now) : stream;
+        if ((flags & Fin) != 0)
+            stream.End = sequence + (uint)data.Length;
+        if ((flags & Rst) != 0 || !stream.Parts.Add(sequence, data))
+            return [];
+
+        var (messages, rest) = (new List<ReadOnlyMemory<byte>>(), stream.Parts.InOrder);
+        while (rest.Length >= 2 && 2 + U16(rest.Span, 0) is var end && end <= rest.Length)
+        {
+            messages.Add(rest[2..end]);
+            rest = rest[end..];
+        }
+
+        if (messages.Count > 0)
+            stream.Parts.Consume(stream.Parts.InOrder.Length - rest.Length);
+        if (stream.Parts.Next != stream.End)
+            _open[key] = stream;
+        return messages;
+    }
+
+    private static ushort U16(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
+
+    /// <param name="Id">The pod's port of a stream, or a datagram's identification.</param>
+    private readonly record struct Key(IpAddress Source, uint Id, bool IsStream);
+
+    private sealed record Open(Reassembly Parts, DateTimeOffset Since)
+    {
+        /// <summary>The position after the last byte; null while it is unknown.</summary>
+        public uint? End { get; set; }
+    }
+}

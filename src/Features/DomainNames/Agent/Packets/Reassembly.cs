@@ -1,0 +1,58 @@
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>Collects the parts of a datagram or a stream, which may arrive in any order, more than once, and overlapping.</summary>
+/// <param name="next">The position of the first byte. Positions wrap around, as TCP's sequence numbers do.</param>
+internal sealed class Reassembly(uint next)
+{
+    /// <summary>Twice the largest DNS message.</summary>
+    private const int MaxBytes = 1 << 17;
+
+    private const int MaxParts = 256;
+
+    private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _early = [];
+    private byte[] _buffer = [];
+    private int _length;
+
+    /// <summary>The position of the first byte that is missing.</summary>
+    public uint Next => next;
+
+    /// <summary>The bytes before <see cref="Next"/> that are not consumed.</summary>
+    public ReadOnlyMemory<byte> InOrder => _buffer.AsMemory(0, _length);
+
+    /// <summary>The memory that it holds.</summary>
+    public int Bytes => _buffer.Length + _early.Sum(part => part.Bytes.Length);
+
+    /// <returns>False if there is no room for the part.</returns>
+    public bool Add(uint position, ReadOnlyMemory<byte> bytes)
+    {
+        if (bytes.IsEmpty)
+            return true;
+        if (_early.Count == MaxParts || _length + _early.Sum(part => part.Bytes.Length) + bytes.Length > MaxBytes)
+            return false;
+
+        _early.Add((position, bytes));
+        while (_early.FindIndex(part => (int)(part.Position - next) <= 0) is >= 0 and var at)
+        {
+            var (known, part) = (next - _early[at].Position, _early[at].Bytes);
+            _early.RemoveAt(at);
+            if (known < part.Length)
+                Append(part.Span[(int)known..]);
+        }
+
+        return true;
+    }
+
+    public void Consume(int count)
+    {
+        _buffer = _buffer[count.._length];
+        _length -= count;
+    }
+
+    private void Append(ReadOnlySpan<byte> bytes)
+    {
+        if (_length + bytes.Length > _buffer.Length)
+            Array.Resize(ref _buffer, Math.Max(_length + bytes.Length, 2 * _length));
+        bytes.CopyTo(_buffer.AsSpan(_length));
+        (_length, next) = (_length + bytes.Length, next + (uint)bytes.Length);
+    }
+}

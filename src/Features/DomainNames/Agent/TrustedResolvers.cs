@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+using Fabric.Linux.Netlink;
+using Fabric.Linux.Route;
+using Fabric.Messages;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>The resolvers whose answers count, by the addresses that pods ask. It watches nothing until it is needed. Lives on the event loop.</summary>
+internal sealed class TrustedResolvers : IAgentPart
+{
+    /// <summary>kubeadm, k3s, RKE2, Kubespray, Talos and the large clouds label their DNS Service like this, whatever its name.</summary>
+    private static readonly ObjectQuery s_clusterDns = new("kube-system", "k8s-app=kube-dns");
+
+    private static readonly TimeSpan s_listTimeout = TimeSpan.FromSeconds(2), s_hostInterval = TimeSpan.FromSeconds(5);
+
+    private readonly DnsOptions _options;
+    private readonly Func<IEnumerable<IpAddress>> _ofHost;
+    private readonly TimeProvider _time;
+    private readonly Informer<ServiceObject, IpAddress[]>? _services;
+    private readonly ChangeSignal _needed = new();
+    private ImmutableArray<IpAddress> _remembered = [];
+    private (ImmutableArray<IpAddress> Addresses, long? At) _onHost = ([], null);
+
+    /// <param name="ofHost">Reads the addresses of a resolver on this node.</param>
+    /// <param name="api">Null without Kubernetes.</param>
+    public TrustedResolvers(
+        DnsOptions options, Func<IEnumerable<IpAddress>> ofHost, TimeProvider time, AgentLog log, Func<double> jitter, IKubernetesApi? api = null)
+    {
+        (_options, _ofHost, _time) = (options, ofHost, time);
+        if (api is not null && options.DetectsResolvers)
+            _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log.Warn, jitter) { TakesCached = true };
+    }
+
+    public ImmutableArray<IpAddress> All => _needed.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(OfCluster).Concat(OnHost()).Distinct()];
+
+    private IEnumerable<IpAddress> OfCluster => _services is null ? [] : _services.HasSynced ? _services.Objects.Values.SelectMany(a => a) : _remembered;
+
+    /// <summary>NodeLocal DNSCache puts its addresses on a dummy interface, whose name differs between versions.</summary>
+    public static IEnumerable<IpAddress> OfNodeLocalCache()
+    {
+        try
+        {
+            using var netlink = RouteNetlink.Open();
+            return (netlink.FindLink("nodelocaldns") ?? netlink.FindLink("node-local-dns")) is { } link
+                ? [.. netlink.ListAddresses(link.Index).Where(a => !a.Address.IsIPv6LinkLocal).Select(a => IpAddress.From(a.Address))] : [];
+        }
+        catch (NetlinkException)
+        {
+            // The interface was deleted meanwhile.
+            return [];
+        }
+    }
+
+    public bool Contains(IpAddress resolver) => _options.Resolvers.Contains(resolver) || OfCluster.Contains(resolver) || OnHost().Contains(resolver);
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await _needed.WaitAsync(0, cancellationToken);
+        await (_services?.RunAsync(cancellationToken) ?? _needed.WaitAsync(_needed.Count, cancellationToken));
+    }
+
+    /// <summary>Starts the watch, and waits briefly for its list. Call it once.</summary>
+    /// <param name="remembered">The resolvers of the journal's valid answers. They stand for the Service while the API does not answer.</param>
+    public async Task StartAsync(IEnumerable<IpAddress> remembered, CancellationToken cancellationToken)
+    {
+        _remembered = [.. remembered.Distinct()];
+        _needed.Raise();
+        if (_services is not null && _remembered.IsEmpty)
+            await _services.Changed.UntilAsync(() => _services.HasSynced, s_listTimeout, _time, cancellationToken);
+    }
+
+    private static IpAddress[] ClusterIpsOf(ServiceObject service) =>
+        [.. (service.Spec?.ClusterIPs ?? []).Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()];
+
+    private ImmutableArray<IpAddress> OnHost()
+    {
+        if (_options.DetectsResolvers && (_onHost.At is not { } at || _time.GetElapsedTime(at) >= s_hostInterval))
+            _onHost = ([.. _ofHost()], _time.GetTimestamp());
+        return _onHost.Addresses;
+    }
+}

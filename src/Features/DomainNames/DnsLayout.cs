@@ -1,0 +1,32 @@
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.DomainNames;
+
+/// <summary>The tables, register bits and meters that domain names use in the pipeline (docs/ovs-pipeline.md).</summary>
+public static class DnsLayout
+{
+    /// <summary>Holds the lease: for each trusted resolver, a flow that expires unless the agent renews it.</summary>
+    public const PipelineTable LeaseTable = (PipelineTable)151;
+
+    /// <summary>Sends a DNS answer to the agent alone while the lease is there, and else to both the pod and the agent.</summary>
+    public const PipelineTable AnswerTable = (PipelineTable)152;
+
+    public const ushort DnsPort = 53;
+
+    /// <summary>The agent's OpenFlow connection for DNS. Its packets share no queue with the copies of dropped packets.</summary>
+    public const ushort ControllerId = 53;
+
+    /// <summary>reg0[18]: the lease is there, so the pod gets the answer from the agent.</summary>
+    public static Subfield IsHeld { get; } = OxmField.Registers[0][18, 18];
+
+    /// <summary>
+    /// reg0[19]: the agent has sent the pod's packet again, because a cached drop had outlasted the flow of its address. Registers are part of the state
+    /// that the datapath recirculates, so this packet misses that cached drop.
+    /// </summary>
+    public static Subfield IsResent { get; } = OxmField.Registers[0][19, 19];
+
+    /// <summary>The cookie of the lease and of the addresses' flows.</summary>
+    public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CauseSet.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
+}

@@ -1,0 +1,25 @@
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.DomainNames;
+
+/// <summary>The events of a node's journal of DNS answers. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
+public sealed class DnsEvents : FeatureEvents
+{
+    /// <summary>The kind of that journal's only stream, <c>dns/NODE</c>.</summary>
+    public const string Kind = "dns";
+
+    /// <summary>A snapshot has the form of the event that leads to it from the empty state.</summary>
+    public const string SnapshotManifest = "dns-answers/1";
+
+    public static EventCatalog Catalog { get; } = new EventCatalog.Builder().Add("dns-answers-changed/1", DnsJson.Default.DnsAnswersChanged).Build();
+
+    public override string StreamKind => Kind;
+
+    public override EventCatalog OwnCatalog => Catalog;
+
+    public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
+        [(SnapshotManifest, DnsJson.Default.DnsAnswersChanged), new FeatureRecorder(Kind).StoredState()];
+}

@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Ovs.Tracing;
+using Fabric.Policy;
+
+namespace Fabric.DomainNames;
+
+/// <summary>DNS answers in <c>trace</c> and <c>why</c>.</summary>
+internal sealed class DnsTrace : ITraceStep
+{
+    public IEnumerable<Flow> UnplannedFlows(NodeState state, FlowTables recorded)
+    {
+        if (state.Dns.Pods.IsEmpty || !state.Policies.HasDomains)
+            return [];
+
+        var all = DomainClauses.In(recorded.All, state.Policies);
+        return from pod in state.Dns.Pods
+               where state.Ports.GetValueOrDefault(pod.Key) is { IsWanted: true }
+               let sources = state.Ports[pod.Key].Addresses.Select(a => a.Address).ToImmutableArray()
+               let clauses = DomainClauses.Of(pod.Value.Pod, state.Policies, all)
+               from answers in pod.Value.ByAddress
+               from flow in DomainClauses.FlowsFor(sources, answers.Key, answers.Value.SelectMany(clauses.Allowing))
+               select flow;
+    }
+
+    /// <summary>The agent delivers a held answer. A denied packet ends at its policy's flow, and not in the table that copies it.</summary>
+    public PacketTrace Complete(PacketTrace trace)
+    {
+        if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PipelineTable.EgressDenied }])
+            return new PacketTrace(trace.Steps[..^1], new TraceVerdict.Dropped(DropReason.ByFlow, verdict.Table, verdict));
+
+        if (trace is not { Verdict: TraceVerdict.Dropped, Steps: [.., { Table: (byte)DnsLayout.AnswerTable, Flow: { } hold } last] })
+            return trace;
+
+        var port = new Ovs.OpenFlow.OfPort((uint)last.Before[OxmField.Registers[1]]);
+        return trace with { Verdict = new TraceVerdict.Sent([new TraceOutput(port, last.After, hold)]) };
+    }
+
+    public JourneyEnd Explain(JourneyEnd end, Packet packet, TracedEnds ends) =>
+        end is JourneyEnd.Dropped { Ruling: not null, Explanation: { } explanation } dropped && TracedName.Of(dropped.Node, ends)?.Remedy is { } remedy
+            ? dropped with { Explanation = explanation with { Remedy = remedy } } : end;
+
+    public string? Describe(Flow flow, PastNode node, TracedEnds? ends) => flow.Cookie == DnsLayout.Cookie ? "the running agent" : null;
+
+    public async Task<string?> NoteAsync(
+        Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
+        exchange is { Ends: { } ends, Packet.Hops: [{ Node: var node }, ..] } && TracedName.Of(node, ends) is { } name
+            ? await name.DescribeAsync(histories[node.Name], at, cancellationToken) : null;
+
+    public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuestion question) =>
+        e is DnsAnswersChanged change && last.Ends is { Source: { } source } ends
+        && (change.Gone.Contains(source) || change.Pods.Any(pod => pod.Attachment == source && pod.Has(ends.Connection.Target)));
+
+    /// <summary>One event has many answers, so the cause names only those of the packet.</summary>
+    public CauseChain? CauseOf(VerdictFlip flip)
+    {
+        if (flip.Event.Event is not DnsAnswersChanged change || flip.After.Ends is not { } ends)
+            return null;
+
+        var (pods, target) = (change.Pods.Where(pod => pod.Attachment == ends.Source).ToArray(), ends.Connection.Target);
+        string[] facts =
+        [
+            .. pods.SelectMany(pod => pod.Set).Where(answer => answer.Address == target).Select(answer => $"{answer}"),
+            .. pods.SelectMany(pod => pod.Evicted).Where(key => key.Address == target).Select(key => $"{target} for {key.Name} was evicted"),
+        ];
+        var link = CauseLink.Of(flip.Event);
+        return new CauseChain([facts.Length == 0 ? link : link with { Text = string.Join("; ", facts) }], null);
+    }
+}

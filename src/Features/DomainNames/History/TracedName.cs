@@ -1,0 +1,89 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine.Output;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.DomainNames;
+
+/// <summary>What a pod's DNS answers mean for a traced connection.</summary>
+/// <param name="Verdict">Of the pod's egress policies; null if none selects it.</param>
+/// <param name="Answers">The pod's answers with the target's address, the newest first.</param>
+internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTuple Connection, PolicyVerdict? Verdict, ImmutableArray<DnsAnswer> Answers)
+{
+    /// <summary>What to change so that the connection is allowed; null if names have no part in it.</summary>
+    public string? Remedy => Answers.FirstOrDefault(WouldAllow) switch
+    {
+        { Status: DnsAnswerStatus.Expired } => "if the client caches addresses longer than their TTL, raise --dns-grace-period",
+        { Status: DnsAnswerStatus.Untrusted, Resolver: var resolver } => $"let the pod use the cluster's DNS, or add {resolver} to --dns-resolvers",
+        _ when Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } named => Verdict?.RemedyFor(named.Name),
+        _ => WouldAllow(Patterns) ? "let the pod resolve an allowed name before it connects, or allow the address by its CIDR" : null,
+    };
+
+    /// <summary>The names in the pod's rules.</summary>
+    private IEnumerable<string> Patterns => Verdict?.Pod.Rules.Select(r => Node.State.Policies.Rules.GetValueOrDefault(r.Rule)?.Domain).OfType<string>() ?? [];
+
+    /// <returns>Null if the connection is not from a pod of this node, or is to a pod whose name was not resolved.</returns>
+    public static TracedName? Of(PastNode node, TracedEnds ends) =>
+        ends.Source is { } pod && node.State.Dns.Find(pod, ends.Connection.Target) is var answers && (ends.Target is null || !answers.IsEmpty)
+            ? new TracedName(node, pod, ends.Connection, ends.Ask(node.State, PolicyDirection.Egress), [.. answers.OrderByDescending(a => a.At)]) : null;
+
+    /// <returns>Null if names have no part in the connection.</returns>
+    public async Task<string?> DescribeAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)
+    {
+        if (Verdict is { Rule.Domain: { } pattern }
+            && Answers.FirstOrDefault(a => a.Status == DnsAnswerStatus.Valid && a.Names.Any(name => DomainPattern.Matches(pattern, name))) is { } allowing)
+            return $"{Verdict.Reason}: {Given(allowing, at)}, valid until {Words.Time(allowing.Expires, at)}";
+
+        if (Verdict is not { IsAllowed: false } || !Patterns.Any())
+            return Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } named ? Given(named, at) : null;
+
+        return Answers.IsEmpty ? await FindForgottenAsync(history, at, cancellationToken) : Denied(Answers.FirstOrDefault(WouldAllow) ?? Answers[0], at);
+    }
+
+    private static string Given(DnsAnswer answer, DateTimeOffset at) => answer.Resolver is null
+        ? $"the agent recovered {answer.Address} for {answer.Name} from the bridge's flows at {Words.Time(answer.At, at)}"
+        : $"resolver {answer.Resolver} answered {string.Join(" → ", answer.Names)} with {answer.Address} at {Words.Time(answer.At, at)}, "
+            + $"TTL {answer.TtlSeconds} s";
+
+    private string Denied(DnsAnswer answer, DateTimeOffset at) =>
+        !WouldAllow(answer) ? $"no rule allows {answer.Name} on {Connection.Service}: {Given(answer, at)}"
+        : answer.Status == DnsAnswerStatus.Untrusted ? $"the answer came from an untrusted resolver: {Given(answer, at)}"
+        : $"the answer had expired {(at > answer.Expires ? $"{Words.Duration(at - answer.Expires)} earlier" : $"at {Words.Time(answer.Expires, at)}")}, "
+            + $"so only older connections pass: {Given(answer, at)}";
+
+    private bool WouldAllow(DnsAnswer answer) => WouldAllow(answer.Names);
+
+    private bool WouldAllow(IEnumerable<string> names) => Verdict is { IsAllowed: false }
+        && new PolicyEvaluator(Node.State.Policies) { NamesOf = _ => names }.Evaluate(Verdict.Pod, PolicyDirection.Egress, Connection).IsAllowed;
+
+    /// <summary>The state has dropped the answer if there was one, but the journal may still have it.</summary>
+    private async Task<string> FindForgottenAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)
+    {
+        var never = $"no DNS answer with {Connection.Target} was seen for this pod";
+        await using var own = await DnsHistory.Instance.OpenBesideAsync(history.Path, cancellationToken);
+        if (own is null)
+            return never;
+
+        var until = FeatureJournal.TimeOf(history, at);
+        await foreach (var e in own.BackAsync(new PersistenceId(DnsEvents.Kind, Node.Name.Value), own.Horizon.LastOrdering, cancellationToken))
+        {
+            if (e.Envelope.Hlc.Time > until || e.Event is not DnsAnswersChanged change)
+                continue;
+
+            foreach (var pod in change.Pods.Where(pod => pod.Attachment == Pod))
+            {
+                if (pod.Evicted.FirstOrDefault(key => key.Address == Connection.Target) is { Name: { } name })
+                {
+                    return $"the answer for {name} was evicted at {Words.Time(e.Envelope.Hlc.Time, at)}, because the pod had reached "
+                        + "--dns-max-names or --dns-max-addresses";
+                }
+
+                if (pod.Set.FirstOrDefault(a => a.Address == Connection.Target) is { } answer)
+                    return Denied(answer, at);
+            }
+        }
+
+        return own.Horizon.DroppedThrough == 0 ? never : $"{never} since {Words.Time(own.Horizon.FirstTime, at)}, where the journal of DNS answers begins";
+    }
+}

@@ -1,0 +1,97 @@
+using Fabric.DomainNames;
+using Fabric.DomainNames.Agent;
+using Fabric.Messages;
+using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
+
+namespace Fabric.Node.Tests.DomainNames;
+
+/// <summary>One pod's answers: expiry, limits, and what reaches the journal. A rule allows <c>*.allowed.test</c>.</summary>
+public sealed class AnswerTableTests
+{
+    private static readonly DateTimeOffset s_start = DateTimeOffset.UnixEpoch;
+
+    private readonly List<string> _reported = [];
+    private readonly AnswerTable _table;
+
+    public AnswerTableTests()
+    {
+        var policies = PolicyState.Empty.Apply(1, new PoliciesChanged("a test", [], [], [], [], [new("shop", "web", null, false, false, true, [new(1)])], []));
+        _table = new AnswerTable(maxNames: 3, maxAddresses: 4, (answer, change) => _reported.Add($"{change} {answer.Address.Bits} {answer.Status}"))
+        {
+            Clauses = DomainClauses.Of("shop/web", policies,
+                new Dictionary<uint, DomainClause> { [1] = new("*.allowed.test", 90, 1, new ConjunctionAction(1, 2, 2)) }),
+        };
+    }
+
+    [Fact]
+    public void Renewals_are_reported_once_in_a_lifetime_and_the_last_one_expires()
+    {
+        for (var second = 0; second < 100; second++)
+        {
+            Add("a.allowed.test", 1, at: second, ttl: 60);
+            Expire(second);
+        }
+
+        Expire(158);
+        Assert.Equal(["Set 1 Valid", "Set 1 Valid", "Set 1 Valid"], _reported);
+        Expire(159);
+        Assert.Equal("Set 1 Expired", _reported[^1]);
+        Expire(159 + 86_400);
+        Assert.Equal(("Forgotten 1 Expired", 0), (_reported[^1], _table.Count));
+    }
+
+    [Fact]
+    public void A_shorter_TTL_never_shortens_an_answer_and_a_longer_one_is_reported_at_once()
+    {
+        Add("a.allowed.test", 1, ttl: 5);
+        Add("a.allowed.test", 1, at: 1, ttl: 300);
+        Add("a.allowed.test", 1, at: 2, ttl: 0);
+        Expire(300);
+
+        Assert.Equal(["Set 1 Valid", "Set 1 Valid"], _reported);
+        Assert.Equal(1, _table.AllowedCount);
+    }
+
+    [Fact]
+    public void At_the_limit_expired_answers_go_first_then_unmatched_ones_then_the_least_recently_answered()
+    {
+        Add("a.allowed.test", 1);
+        Add("a.allowed.test", 2);
+        Add("other.test", 3);
+        Add("a.allowed.test", 4, ttl: 1);
+        Expire(1);
+        Add("a.allowed.test", 1, at: 1);
+
+        foreach (var number in (uint[])[5, 6, 7])
+            Add("a.allowed.test", number, at: 2);
+
+        Assert.Equal(["Forgotten 4 Expired", "EvictedByAddresses 3 Valid", "EvictedByAddresses 2 Valid"], _reported.Where(r => r[0] != 'S'));
+    }
+
+    [Fact]
+    public void Names_have_a_limit_of_their_own()
+    {
+        foreach (var number in (uint[])[1, 2, 3, 4])
+            Add($"n{number}.allowed.test", number);
+
+        Assert.Equal(["EvictedByNames 1 Valid"], _reported.Where(r => r[0] != 'S'));
+    }
+
+    [Fact]
+    public void Unmatched_and_untrusted_answers_displace_no_allowed_address()
+    {
+        foreach (var number in (uint[])[1, 2, 3, 4])
+            Add("a.allowed.test", number);
+
+        Add("other.test", 5);
+        Add("a.allowed.test", 1, status: DnsAnswerStatus.Untrusted);
+
+        Assert.Equal((4, 4, 4), (_table.Count, _table.AllowedCount, _reported.Count));
+    }
+
+    private void Add(string name, uint address, int at = 0, int ttl = 60, DnsAnswerStatus status = DnsAnswerStatus.Valid) =>
+        _table.Add(new DnsAnswer(name, [], IpAddress.V4(address), IpAddress.V4(53), s_start.AddSeconds(at), ttl, s_start.AddSeconds(at + ttl), status));
+
+    private void Expire(int at) => _table.Expire(s_start.AddSeconds(at), limit: 100);
+}

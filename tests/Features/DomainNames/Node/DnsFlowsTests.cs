@@ -1,0 +1,32 @@
+using Fabric.DomainNames;
+using Fabric.DomainNames.Agent;
+using Fabric.Messages;
+using Fabric.Node.Tests.Pipeline;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Node.Tests.DomainNames;
+
+public sealed class DnsFlowsTests
+{
+    private static readonly WatchedPod s_pod = new(AttachmentId.Parse("web/eth0"), "shop/web", 11, 1450, [IpAddress.Parse("10.244.1.11")], IsHeld: true);
+
+    [Fact]
+    public void The_document_shows_exactly_these_flows()
+    {
+        var documented = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "docs", "ovs-pipeline.md"))
+            .SkipWhile(l => l != "```domains").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
+        var cookie = new Entities.Cookie(DomainNamesFeature.FlowKind, 3).Value;
+
+        Flow[] flows =
+            [.. DnsFlows.ForBridge(PipelineExample.Network),
+                .. DnsFlows.For(PipelineExample.Network, s_pod, hasMeters: true).Select(f => f with { Cookie = cookie })];
+
+        Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).ThenByDescending(f => f.Priority)), string.Join('\n', documented));
+        Assert.All(flows, flow => Assert.Equal(flow, Flow.Parse(flow.ToString())));
+    }
+
+    [Fact]
+    public void Without_meters_no_flow_names_one_and_no_denied_packet_is_copied() => Assert.Equal(
+        [new ControllerAction(DnsLayout.ControllerId), new ControllerAction(DnsLayout.ControllerId)],
+        DnsFlows.For(PipelineExample.Network, s_pod, hasMeters: false).SelectMany(flow => flow.Actions).OfType<ControllerAction>());
+}

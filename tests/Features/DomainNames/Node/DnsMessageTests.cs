@@ -1,0 +1,129 @@
+using System.Net;
+using Fabric.DomainNames.Agent;
+using Fabric.Lab;
+
+namespace Fabric.Node.Tests.DomainNames;
+
+/// <summary>From frames to the addresses of a question.</summary>
+public sealed class DnsMessageTests
+{
+    private static readonly IPAddress s_first = IPAddress.Parse("192.0.2.1"), s_second = IPAddress.Parse("2001:db8::2");
+
+    private static readonly byte[] s_query = DnsWire.Query("Www.Example.org", v6: false);
+
+    public static TheoryData<string> Resolvers => ["10.96.0.10", "fd00:96::a"];
+
+    [Fact]
+    public void A_chain_gives_all_its_names_and_its_lowest_TTL_in_any_order_and_case() => Assert.Equal(
+        "www.example.org edge.cdn.test,host.cdn.test 192.0.2.1/20 2001:db8::2/5",
+        Read(DnsWire.Address("HOST.cdn.test", s_first, 60), DnsWire.Alias("edge.cdn.test", "host.CDN.test", 20), DnsWire.Alias(null, "edge.cdn.test", 300),
+            DnsWire.Address("host.cdn.test", s_second, 5), DnsWire.Address("unrelated.test", s_first, 60), DnsWire.Alias("unrelated.test", "host.cdn.test", 1)));
+
+    [Fact]
+    public void A_name_without_its_search_domain_is_the_one_that_the_application_asked_for() => Assert.Equal(
+        "www.example www.example.org 192.0.2.1/30", Read(DnsWire.Alias(null, "www.example", 30), DnsWire.Address("www.example", s_first, 30)));
+
+    [Fact]
+    public void A_dot_inside_a_label_is_no_separator() => Assert.Equal(
+        @"www.example.org a\046allowed.test 192.0.2.1/30", Read(DnsWire.Alias(null, "a|allowed.test", 30), DnsWire.Address("a|allowed.test", s_first, 30)));
+
+    [Theory]
+    [InlineData(0x8000_0000, 0)]
+    [InlineData(0x7fff_ffff, 604_800)]
+    public void A_TTL_is_between_0_and_a_week(uint ttl, int seconds) =>
+        Assert.Equal($"www.example.org  192.0.2.1/{seconds}", Read(DnsWire.Address(null, s_first, ttl)));
+
+    [Fact]
+    public void A_CNAME_loop_is_malformed() =>
+        Assert.Null(Read(DnsWire.Alias(null, "a.test", 1), DnsWire.Alias("a.test", "www.example.org", 1), DnsWire.Address("a.test", s_first, 1)));
+
+    [Theory]
+    [InlineData(2, 0x01)]
+    [InlineData(3, 0x83)]
+    [InlineData(2, 0xa9)]
+    public void A_query_an_error_and_an_update_have_no_addresses(int at, byte flags)
+    {
+        var message = DnsWire.Answer(s_query, DnsWire.Address(null, s_first, 30));
+        message[at] = flags;
+
+        Assert.Empty(DnsResponse.Read(message)?.Addresses ?? []);
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void Fragments_in_any_order_and_twice_give_the_message(string resolver)
+    {
+        var random = new Random(1);
+        for (var round = 0; round < 200; round++)
+        {
+            var (message, mtu) = (Bytes(random, random.Next(1, 9000)), random.Next(576, 1501));
+            var fragments = IpPacket.Split(DnsFrames.Udp(IPAddress.Parse(resolver), message), mtu, id: 9).ToArray();
+            random.Shuffle(fragments);
+
+            Assert.All(fragments, fragment => Assert.InRange(fragment.Length - 14, 1, mtu));
+            Assert.Equal([message], ReadAll([.. fragments[..^1], .. fragments]));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Resolvers))]
+    public void Segments_in_any_order_with_overlaps_and_wrapping_numbers_give_each_message_once(string resolver)
+    {
+        var (random, from) = (new Random(2), IPAddress.Parse(resolver));
+        for (var round = 0; round < 200; round++)
+        {
+            byte[][] messages = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Bytes(random, random.Next(1, 20_000)))];
+            var (stream, first) = (messages.SelectMany(DnsWire.Framed).ToArray(), uint.MaxValue - (uint)random.Next(30_000));
+            var segments = new List<ReadOnlyMemory<byte>>();
+            for (var at = 0; at < stream.Length; at += 1000)
+                segments.Add(DnsFrames.Tcp(from, first + 1 + (uint)at, DnsFrames.Ack, stream[at..Math.Min(stream.Length, at + 1000 + random.Next(400))]));
+
+            Assert.Equal(messages, ReadAll([DnsFrames.Tcp(from, first, DnsFrames.Syn, []), .. segments.OrderBy(_ => random.Next()), segments[0]]));
+        }
+    }
+
+    [Fact]
+    public void Unfinished_streams_are_given_up_beyond_the_limit_and_the_newest_goes_on()
+    {
+        var (from, framed) = (IPAddress.Parse("10.96.0.10"), DnsWire.Framed(new byte[60_000]));
+        var begun = Enumerable.Range(1, 1000).Select(port => (ReadOnlyMemory<byte>)DnsFrames.Tcp(from, 0, DnsFrames.Ack, framed[..^1], port));
+
+        Assert.Single(ReadAll([.. begun, .. new[] { 1, 1000 }.Select(port => DnsFrames.Tcp(from, 60_001, DnsFrames.Ack, [0], port))]));
+    }
+
+    [Fact]
+    public void Damaged_frames_never_throw()
+    {
+        var (random, reader) = (new Random(3), new MessageReader());
+        var answer = DnsWire.Answer(s_query, DnsWire.Alias(null, "a.test", 1), DnsWire.Address("a.test", s_first, 30), DnsWire.Address("a.test", s_second, 30));
+        byte[][] frames =
+        [
+            .. new[] { s_first, s_second }.SelectMany(from => (byte[][])[DnsFrames.Udp(from, answer),
+                DnsFrames.Tcp(from, 1, DnsFrames.Syn, DnsWire.Framed(answer)),
+                .. IpPacket.Split(DnsFrames.Udp(from, answer), 96, id: 1).Select(fragment => fragment.ToArray())]),
+        ];
+        var read = 0;
+
+        for (var round = 0; round < 20_000; round++)
+        {
+            var whole = frames[random.Next(frames.Length)];
+            var frame = whole[..(random.Next(8) == 0 ? random.Next(1, whole.Length) : whole.Length)];
+            for (var changes = random.Next(4); changes > 0; changes--)
+                frame[random.Next(frame.Length)] = (byte)random.Next(256);
+
+            _ = IpPacket.Split(frame, 96, id: 1).Count();
+            if (IpPacket.Read(frame) is { } packet)
+                read += reader.Read(packet, default).Count(message => DnsResponse.Read(message) is { Addresses.IsEmpty: false });
+        }
+
+        Assert.InRange(read, 1000, 19_000);
+    }
+
+    private static byte[] Bytes(Random random, int count) => [.. Enumerable.Range(0, count).Select(_ => (byte)random.Next(256))];
+
+    private static byte[][] ReadAll(ReadOnlyMemory<byte>[] frames) => new MessageReader() is var reader
+        ? [.. frames.SelectMany(frame => reader.Read(IpPacket.Read(frame)!.Value, default)).Select(message => message.ToArray())] : [];
+
+    private static string? Read(params byte[][] records) => DnsResponse.Read(DnsWire.Answer(s_query, records)) is { } response
+        ? $"{response.Name} {string.Join(',', response.Aliases)} {string.Join(' ', response.Addresses.Select(a => $"{a.Address}/{a.TtlSeconds}"))}" : null;
+}

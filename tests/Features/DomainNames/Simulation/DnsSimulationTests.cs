@@ -1,0 +1,241 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Contracts;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.DomainNames;
+using Fabric.DomainNames.Agent;
+using Fabric.Entities;
+using Fabric.Lab;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Simulation;
+
+/// <summary>Two pods resolve names while their agent is killed between answers, flows and journal, is stopped, and hangs, and while its disk fails.</summary>
+public sealed class DnsSimulationTests
+{
+    [Fact]
+    public void A_released_answer_keeps_its_flow_through_crashes_and_no_other_address_has_one() => Seeds.RunParallel(
+        $"{nameof(DnsSimulationTests)}.{nameof(A_released_answer_keeps_its_flow_through_crashes_and_no_other_address_has_one)}", 200,
+        run => new Scenario(run).Play());
+
+    [Fact]
+    public void A_flood_of_new_addresses_is_read_within_its_budget_and_delays_no_other_pod() => Seeds.Run(
+        $"{nameof(DnsSimulationTests)}.{nameof(A_flood_of_new_addresses_is_read_within_its_budget_and_delays_no_other_pod)}", 2,
+        run => new Scenario(run).Flood());
+
+    private sealed class Scenario
+    {
+        private const int Steps = 300;
+
+        private static readonly IpAddress s_trusted = IpAddress.Parse("10.96.0.10"), s_untrusted = IpAddress.Parse("192.0.2.53");
+        private static readonly DnsOptions s_options = new(false, [s_trusted], false, TimeSpan.FromSeconds(5), 100, 1000, Retention.Default);
+        private static readonly int[] s_ttls = [0, 1, 30, 600];
+        private static readonly uint[] s_ports = [11, 12];
+
+        private readonly SimulationRun _run;
+        private readonly DnsBridge _bridge;
+        private readonly MemoryJournal _disk = new();
+
+        /// <summary>By the messages' ids.</summary>
+        private readonly List<Sent> _sent = [];
+        private readonly Dictionary<(IpAddress, IpAddress), TimeSpan> _promised = [];
+        private readonly HashSet<SimulatedProcess> _stopped = [];
+        private DiskFaults _faults;
+        private (SimulatedProcess Process, CancellationTokenSource Stop)? _agent;
+        private DnsRecorder? _recorder;
+        private AnswerLearner? _learner;
+        private TimeSpan _lastRunning;
+        private int _incarnation;
+
+        public Scenario(SimulationRun run)
+        {
+            _run = run;
+            _bridge = new DnsBridge(run, Delivered) { CrashRate = 0.005 + run.Rate("crash", 0.05) };
+            _faults = new DiskFaults { AppendLost = run.Rate("append lost", 0.1), AnswerLost = run.Rate("answer lost", 0.1) };
+        }
+
+        public void Play()
+        {
+            for (var step = 0; step < Steps; step++)
+            {
+                Disturb();
+                Check();
+                Answer();
+                _run.Loop.RunFor(_run.Random.UpTo(TimeSpan.FromMilliseconds(_run.Random.Chance(0.8) ? 20 : 3000)));
+                Check();
+            }
+
+            // An agent with a sound disk takes over.
+            (_bridge.CrashRate, _faults) = (0, DiskFaults.None);
+            _agent?.Process.Crash();
+            _lastRunning = _run.Loop.Now;
+            Start();
+            for (var minute = 0; minute < 11; minute++)
+            {
+                _run.Loop.RunFor(TimeSpan.FromMinutes(1));
+                Check();
+            }
+
+            _run.Check(_sent.Any(sent => sent.WasReleased), "no answer was held");
+            _run.Check(_sent.All(sent => sent.HasArrived || sent.WasHeld && (sent.IsSoonAfterCrash || !_stopped.Contains(sent.Agent))),
+                "an answer was lost although no agent was killed");
+            _run.Check(!_bridge.Allowed.Any(), "a flow has outlived its answer");
+            var recorded = DnsHistory.Instance.ReadAsync(_disk, long.MaxValue, default);
+            _run.Check(recorded.IsCompleted && AnswersOf((DnsState)recorded.Result.State).SetEquals(AnswersOf(_recorder!.State)), "the journal differs");
+        }
+
+        public void Flood()
+        {
+            const int Answers = 200, Addresses = 50;
+            (_bridge.CrashRate, _faults) = (0, DiskFaults.None);
+            Start();
+            _run.Loop.RunFor(TimeSpan.FromSeconds(1));
+
+            var first = IpAddress.Parse("198.18.0.0");
+            foreach (var targets in Enumerable.Range(0, Answers * Addresses).Select(number => first.Plus((uint)number)).Chunk(Addresses))
+                Send(s_ports[0], s_trusted, "flood.allowed.test", ttl: 30, counts: false, targets);
+            Send(s_ports[1], s_trusted, "quiet.allowed.test", ttl: 30, counts: true, first);
+            _run.Loop.RunFor(TimeSpan.FromMilliseconds(20));
+            _run.Check(_sent[^1].WasReleased && !_sent[^2].HasArrived, "the other pod's answer waits behind the flood");
+
+            _run.Loop.RunFor(TimeSpan.FromMilliseconds(1100));
+            _run.Check(_sent.All(sent => sent.WasReleased), "an answer is held for more than a second");
+            // The burst is one second's budget. The answers waited for 1 s at least, and for 1.12 s at most.
+            var read = (Answers - _learner!.Statistics.Unread) * Addresses;
+            _run.Check(read >= 2 * AddressBudget.PerSecond && read <= 2.12 * AddressBudget.PerSecond + Addresses, $"{read} addresses were read");
+        }
+
+        private static HashSet<(AttachmentId, DnsAnswer)> AnswersOf(DnsState state) => [.. state.Pods.SelectMany(p => p.Value.All.Select(a => (p.Key, a)))];
+
+        private static IpAddress AddressOf(uint port, bool v6) => IpAddress.Parse(v6 ? $"fd00:10:244::{port}" : $"10.244.1.{port}");
+
+        /// <summary>A node whose two pods may reach *.allowed.test.</summary>
+        private static NodeState State()
+        {
+            var bridge = new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabric-gw"), MacAddress.LocallyAdministered(1), new(2),
+                new InterfaceName("fabric-tun"), new(1), OverlayKind.Vxlan, 4789, new Vni(1), 1450, 4011, [], [], []);
+            var rule = new PolicyRule(1, new("NetworkPolicy", "shop", "all"), "egress-domains", PolicyDirection.Egress, PolicyTier.NetworkPolicy, 0,
+                PolicyAction.Accept, null, [], null) { Domain = "*.allowed.test", DomainLabel = 1 };
+            var state = NodeState.Initial with
+            {
+                Ordering = 1,
+                Bridge = NodeState.Initial.Bridge with { Configured = bridge },
+                Ports = s_ports.Select(PortOf).ToImmutableSortedDictionary(port => port.Request!.Attachment, port => port),
+            };
+            return state.With(PolicyState.Empty.Apply(1,
+                new PoliciesChanged("a test", [rule], [], [], [], [.. s_ports.Select(p => new PodPolicies("shop", $"p{p}", null, false, false, true, [new(1)]))], [])));
+
+            static PortState PortOf(uint port) => PortState.Absent
+                .Apply(new PortEvent.AttachmentRequested(AttachmentId.Parse($"p{port}/eth0"), new NetworkName("pods"), "", new SandboxRef("/none", 4, port),
+                    new InterfaceName($"fab{port}"), MacAddress.LocallyAdministered(port), 1450, new PodRef("shop", $"p{port}", ""), Bridge.Id("br-fabric"),
+                    [], [], "none", [new(AddressOf(port, false), 24), new(AddressOf(port, true), 64)], [], 1, "boot"))
+                .Apply(new PortEvent.OfPortAssigned(new((ushort)port)));
+        }
+
+        private void Disturb()
+        {
+            if (_agent is not { Process: { IsAlive: true } process, Stop: var stop })
+            {
+                if (_agent is null || _run.Random.Chance(0.2))
+                    Start();
+            }
+            else if (process.IsPaused && _run.Random.Chance(0.2))
+            {
+                process.Resume();
+            }
+            else if (_run.Random.Chance(0.01))
+            {
+                process.Pause();
+            }
+            else if (_run.Random.Chance(0.01))
+            {
+                process.Post(_ => stop.Cancel(), null);
+            }
+        }
+
+        private void Answer()
+        {
+            var (port, v6, isAllowed) = (_run.Random.Pick(s_ports), _run.Random.Chance(0.5), _run.Random.Chance(0.8));
+            var (resolver, ttl) = (_run.Random.Chance(0.9) ? s_trusted : s_untrusted, _run.Random.Pick(s_ttls));
+            var target = IpAddress.Parse(v6 ? "2001:db8::" : "198.51.100.0").Plus((uint)_run.Random.Between(1, 40));
+            Send(port, resolver, $"n{_run.Random.Below(3)}.{(isAllowed ? "allowed" : "other")}.test", ttl, isAllowed && resolver == s_trusted, target);
+        }
+
+        private void Send(uint port, IpAddress resolver, string name, int ttl, bool counts, params IpAddress[] targets)
+        {
+            var query = DnsWire.Query(name, targets[0].IsV6, (ushort)_sent.Count);
+            _sent.Add(new Sent((AddressOf(port, targets[0].IsV6), targets[0]), counts, ttl, _run.Loop.Now, _agent!.Value.Process, _bridge.IsHolding)
+            {
+                IsSoonAfterCrash = !_bridge.IsConnected,
+            });
+            var answer = DnsWire.Answer(query, [.. targets.Select(target => DnsWire.Address(null, target.ToNet(), (uint)ttl))]);
+            _bridge.Forward(port, DnsFrames.Udp(resolver.ToNet(), answer), resolver == s_trusted);
+        }
+
+        private void Delivered(uint port, ReadOnlyMemory<byte> frame, bool isReleased)
+        {
+            var sent = _sent[frame.Span[42] << 8 | frame.Span[43]];
+            _run.Check(!sent.HasArrived && sent.Ends.Source == AddressOf(port, sent.Ends.Source.IsV6), "an answer arrived twice, or at another pod");
+            (sent.HasArrived, sent.WasReleased) = (true, isReleased);
+            if (!isReleased || !sent.Counts)
+                return;
+
+            _run.Check(_bridge.Allowed.Contains(sent.Ends), $"the answer for {sent.Ends} was released before its flow");
+            var until = sent.At + TimeSpan.FromSeconds(sent.Ttl) + s_options.GracePeriod;
+            _promised[sent.Ends] = new[] { until, _promised.GetValueOrDefault(sent.Ends) }.Max();
+        }
+
+        private void Check()
+        {
+            var allowed = _bridge.Allowed.ToHashSet();
+            foreach (var (ends, _) in _promised.Where(promise => promise.Value > _run.Loop.Now))
+                _run.Check(allowed.Contains(ends), $"{ends} lost its flow before its answer expired");
+            _run.Check(allowed.IsSubsetOf(_sent.Where(sent => sent.Counts).Select(sent => sent.Ends)), "an address has a flow without an answer that counts");
+
+            if (_agent is { Process: { IsAlive: true, IsPaused: false } })
+                _lastRunning = _run.Loop.Now;
+            _run.Check(!_bridge.IsHolding || _run.Loop.Now - _lastRunning < TimeSpan.FromSeconds(3 + DnsFlows.LeaseSeconds), "answers wait for no agent");
+        }
+
+        private void Start()
+        {
+            var (process, stop) = (_run.Loop.Start($"agent.{++_incarnation}"), new CancellationTokenSource());
+            _agent = (process, stop);
+            _ = process.Run(async () =>
+            {
+                var (time, own, log) = (process.Time, new MemoryJournal(), new AgentLog(new TraceLogger(process, _ => false)));
+                var fold = new NodeFold(own, NodeEvents.Catalog, new HlcClock(time, default));
+                await own.SaveSnapshotAsync(NodeStateSnapshot.Of(State()), default);
+                await fold.LoadAsync(default);
+                var host = new EntityHost(
+                    new HostOptions { Writer = "a", Incarnation = _incarnation }, NodeEvents.Catalog, fold.Clock, time, new RecordingObserver());
+                var disk = new SimulatedJournal(_disk, _run.Loop, process) { Faults = _faults };
+                var recorder = _recorder = new DnsRecorder(
+                    token => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, disk, new NodeName("a"), s_options.Retention, host, fold.Clock, token),
+                    time, log);
+                var resolvers = new TrustedResolvers(s_options, () => [], time, log, () => 0);
+                _learner = new AnswerLearner(s_options, recorder, resolvers.Contains);
+                var interceptor = new DnsInterceptor(s_options, _bridge.ConnectorOf(process), _learner, recorder, resolvers, fold, time, log);
+
+                await Assert.ThrowsAnyAsync<OperationCanceledException>(() => interceptor.RunAsync(stop.Token));
+                _stopped.Add(process);
+                process.Crash();
+            });
+        }
+    }
+
+    /// <param name="Counts">Whether it is trusted, and a rule allows its name.</param>
+    /// <param name="Agent">The newest one at that time.</param>
+    private sealed record Sent((IpAddress Source, IpAddress Target) Ends, bool Counts, int Ttl, TimeSpan At, SimulatedProcess Agent, bool WasHeld)
+    {
+        /// <summary>Whether no living agent was connected, while the lease of a dead one may have lasted.</summary>
+        public bool IsSoonAfterCrash { get; init; }
+
+        public bool HasArrived { get; set; }
+
+        public bool WasReleased { get; set; }
+    }
+}
