@@ -15,7 +15,7 @@ internal sealed class KubernetesDemo(Report report)
 
     private const string ServerAddress = "10.90.0.210";
 
-    private static readonly string[] WithoutKubeProxy = ["--services", "all"];
+    private static readonly string[] WithoutKubeProxy = ["--services", "all", .. DomainChapter.Options];
 
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 
@@ -47,10 +47,12 @@ internal sealed class KubernetesDemo(Report report)
             await new ServiceChapter(report, api, wire.Namespace, cancellationToken)
                 .RunAsync(_nodes[0], _pods[^1], _pods[0].Sandbox, _pods[PodsPerNode].Sandbox);
             report.Heading("4. Policies are tested before they are applied, and say why they drop");
-            await new PolicyChapter(report, api, cancellationToken).RunAsync(_nodes);
-            report.Heading("5. The node that announces a LoadBalancer IP dies");
+            var web = await new PolicyChapter(report, api, cancellationToken).RunAsync(_nodes);
+            report.Heading("5. An egress policy allows a domain name");
+            await new DomainChapter(report, api, wire.Namespace, cancellationToken).RunAsync(_nodes[0], web.Network!);
+            report.Heading("6. The node that announces a LoadBalancer IP dies");
             await new AddressChapter(report, api, wire, cancellationToken).RunAsync(_nodes, _pods, node => node.StartAgent(WithoutKubeProxy));
-            report.Heading("6. Pods are routed without tunnels, and a router learns a LoadBalancer IP by BGP");
+            report.Heading("7. Pods are routed without tunnels, and a router learns a LoadBalancer IP by BGP");
             using var routing = new RoutingChapter(report, api, wire, ServerAddress, cancellationToken);
             void Restart(KubernetesNode node) => node.StartAgent([.. WithoutKubeProxy, .. routing.OptionsOf(node)]);
             await routing.RunAsync(_nodes, _pods, Restart);
@@ -128,7 +130,7 @@ internal sealed class KubernetesDemo(Report report)
     private async Task KillAsync(Action<KubernetesNode> restart, CancellationToken cancellationToken)
     {
         var node = _nodes[0];
-        report.Heading($"7. The agent of {node.Name} is killed (SIGKILL) and started again");
+        report.Heading($"8. The agent of {node.Name} is killed (SIGKILL) and started again");
         var (from, to) = (_pods[^1].Sandbox, _pods[0].Sandbox);
         var ping = Task.Run(() => from.Network!.Run(
             ["ping", "-i", "0.01", "-c", "300", "-W", "2", "-n", to.Addresses[0]], null, null, TimeSpan.FromSeconds(60)), cancellationToken);
@@ -163,7 +165,7 @@ internal sealed class KubernetesDemo(Report report)
     private async Task DeleteAsync(LabApi api, CancellationToken cancellationToken)
     {
         var gone = _nodes[^1];
-        report.Heading($"8. {gone.Name} is given up: its agent dies, and its Node object is deleted");
+        report.Heading($"9. {gone.Name} is given up: its agent dies, and its Node object is deleted");
         gone.KillAgent();
         await api.Admin.DeleteAsync(NodeObject.Resource, null, gone.Name, null, cancellationToken);
         var left = _nodes.Where(n => n != gone).ToList();

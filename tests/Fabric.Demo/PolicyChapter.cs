@@ -30,7 +30,8 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
     private static readonly TimeSpan FeltWithin = TimeSpan.FromSeconds(30);
 
     /// <param name="nodes">The first one is asked.</param>
-    public async Task RunAsync(IReadOnlyList<KubernetesNode> nodes)
+    /// <returns>The pod shop/web, which is on that node.</returns>
+    public async Task<LabSandbox> RunAsync(IReadOnlyList<KubernetesNode> nodes)
     {
         var asked = nodes[0];
         api.Apply($"apiVersion: v1\nkind: Namespace\nmetadata: {{name: {Namespace}}}\n");
@@ -61,6 +62,7 @@ internal sealed class PolicyChapter(Report report, LabApi api, CancellationToken
         var then = Ask(nodes[2], $"fabric policies shop/db --at {denied.ToLocalTime():HH:mm:ss}", "policies", "shop/db", "--at", $"{denied:yyyy-MM-dd'T'HH:mm:ss.fff'Z'}");
         report.Expect(then.Contains("default-deny", StringComparison.Ordinal) && !then.Contains("app=web", StringComparison.Ordinal),
             "before that, there was only default-deny");
+        return web;
     }
 
     /// <summary>As scheduler and kubelet do it: the object, the sandbox, the address in the object's status.</summary>
