@@ -43,6 +43,27 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
     });
 
     [SkippableFact]
+    public Task A_policy_allows_a_domain_name() => lab.TestAsync(async () =>
+    {
+        const string Guide = "guides/domain-names.md", ClusterDns = "10.96.0.10";
+        var outside = System.Net.IPAddress.Parse(ServiceLab.Outside);
+        using var resolver = new ScriptedDns(lab.Underlay.Namespace, outside, query => DnsWire.Answer(query, DnsWire.Address(null, outside, 300)));
+        using var server = LabTraffic.Serve(lab.Underlay.Namespace, 443, "api");
+        LabCoreDns.AddService(lab.Cluster, ServiceLab.Outside);
+
+        lab.Manual.Run(Guide, "Allow a name");
+
+        var pod = (await lab.RunningAsync("billing"))[0].Network!;
+        Assert.Null(await LabTraffic.AskAsync(pod, ServiceLab.Outside, 443));
+        await LabDns.ResolveAsync(pod, ClusterDns, "api.example.org", v6: false);
+        await AnswersAsync(pod, ServiceLab.Outside, "api ", 443);
+        lab.Manual.Run(Guide, "See what was resolved");
+        await LabWait.UntilAsync(() => Task.FromResult(lab.Manual.Shell("kubectl get nodenetworks -o yaml")
+            .Contains($"DNS answers count if they come from {ClusterDns}", StringComparison.Ordinal)), "the condition that fabric check reads is there", Long);
+        lab.Manual.Shell("kubectl delete -f names.yaml && kubectl delete -n kube-system service/kube-dns");
+    });
+
+    [SkippableFact]
     public Task Recorded_traffic_becomes_a_policy() => lab.TestAsync(async () =>
     {
         const string Guide = "guides/flow-records.md";
@@ -109,6 +130,6 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
         return Task.CompletedTask;
     });
 
-    private static Task AnswersAsync(LabNamespace client, string address, string answer) => LabWait.UntilAsync(
-        async () => (await LabTraffic.AskAsync(client, address, Port))?.StartsWith(answer, StringComparison.Ordinal) == true, $"{address} answers '{answer}'", Long);
+    private static Task AnswersAsync(LabNamespace client, string address, string answer, int port = Port) => LabWait.UntilAsync(
+        async () => (await LabTraffic.AskAsync(client, address, port))?.StartsWith(answer, StringComparison.Ordinal) == true, $"{address} answers '{answer}'", Long);
 }

@@ -18,20 +18,23 @@ internal static class LabCoreDns
                 }
             }
             """);
-        cluster.Apply($$$"""
-            apiVersion: v1
-            kind: Service
-            metadata: {name: kube-dns, namespace: kube-system, labels: {k8s-app: kube-dns}}
-            spec: {clusterIP: 10.96.0.10, ports: [{name: dns, port: 53, protocol: UDP}]}
-            ---
-            apiVersion: discovery.k8s.io/v1
-            kind: EndpointSlice
-            metadata: {name: kube-dns, namespace: kube-system, labels: {kubernetes.io/service-name: kube-dns}}
-            addressType: IPv4
-            ports: [{name: dns, port: 53, protocol: UDP}]
-            endpoints: [{addresses: [{{{address}}}]}]
-            """);
+        AddService(cluster, address);
         return AgentProcess.Start(underlay.Namespace, Path.Combine(cluster.Folder, "coredns.log"), new Dictionary<string, string> { ["conf"] = file },
             LabCommand.Run(Path.Combine(LabCheckout.Root, "scripts", "install-coredns.sh")).Trim());
     }
+
+    /// <summary>The cluster's DNS Service, for any server at this address.</summary>
+    public static void AddService(LabKubernetes cluster, string address) => cluster.Apply($$$"""
+        apiVersion: v1
+        kind: Service
+        metadata: {name: kube-dns, namespace: kube-system, labels: {k8s-app: kube-dns}}
+        spec: {clusterIP: 10.96.0.10, ports: [{name: dns, port: 53, protocol: UDP}]}
+        ---
+        apiVersion: discovery.k8s.io/v1
+        kind: EndpointSlice
+        metadata: {name: kube-dns, namespace: kube-system, labels: {kubernetes.io/service-name: kube-dns}}
+        addressType: IPv4
+        ports: [{name: dns, port: 53, protocol: UDP}]
+        endpoints: [{addresses: [{{{address}}}]}]
+        """);
 }
