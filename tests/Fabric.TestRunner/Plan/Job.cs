@@ -25,7 +25,7 @@ internal abstract record Job(string Project, Kernel Kernel)
     /// <summary>What must be built or installed besides the project.</summary>
     public Needs Needs { get; init; }
 
-    /// <summary>The option of scripts/test-kernel.sh that starts Kubernetes outside the guest; null if the job needs none.</summary>
+    /// <summary>The option of scripts/test-kernel.sh that provides Kubernetes, usually outside the guest; null if the job needs none.</summary>
     public string? Outside { get; init; }
 
     /// <summary>The Debian release whose programs it uses, as scripts/on-debian.sh names it; null: this machine's.</summary>

@@ -41,7 +41,7 @@ internal static class Shards
             new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
             new("kernel-image", Minutes(5), InGuest(EndToEnd, ClassSelection.Of("Encryption/EncryptedImage")).Needing(Needs.Images)),
             new("kernel-routing", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Bgp/*", "Routing/DirectRouting", "Routing/RoutingMode"))),
-            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*"))),
+            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*")) with { Outside = "--api-server-inside" }),
             new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
             new("kernel-pipeline", Minutes(15),
                 InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),
