@@ -26,6 +26,19 @@ public sealed class TrafficGraphTests
     }
 
     [Fact]
+    public void The_busiest_domain_names_have_one_box_each_for_all_their_addresses()
+    {
+        var records = Enumerable.Range(1, 20).SelectMany(name => Enumerable.Range(1, 2).Select(address => Record(
+            Direct with { Target = External($"198.18.{name}.{address}") with { Domain = $"n{name}.test" } }, name)));
+
+        var named = TrafficGraph.Of([.. records], false).Edges.Where(edge => edge.Filter.Domain is not null).ToArray();
+
+        Assert.Equal(Enumerable.Range(9, 12).Select(name => ($"n{name}.test", 2L * name)),
+            named.Select(edge => (edge.To.Name, edge.Counts.Connections)).OrderBy(edge => edge.Connections));
+        Assert.All(named, edge => Assert.Equal(2, records.Count(record => edge.Filter.Matches(record.Flow))));
+    }
+
+    [Fact]
     public void No_boxes_overlap_whatever_the_cycles()
     {
         var random = new Random(40);
