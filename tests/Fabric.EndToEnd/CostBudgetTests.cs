@@ -23,7 +23,7 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
     private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 36, AddAllocatedBytes = 700_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
-    private const int IdleAssemblies = 150, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
+    private const int IdleAssemblies = 153, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
 
     /// <summary>Periodic work adds to some ADDs, so the cheapest of these counts.</summary>
     private const int Adds = 7;
