@@ -58,7 +58,8 @@ internal sealed class PodLearner
     {
         foreach (var address in _changed)
         {
-            var (had, wanted) = (_installed.GetValueOrDefault(address, []), DomainClauses.FlowsFor(Watched?.Addresses ?? [], address, Answers.ClausesOf(address)));
+            var had = _installed.GetValueOrDefault(address, []);
+            var wanted = DomainClauses.FlowsFor(Watched?.Addresses ?? [], address, Answers.ClausesOf(address));
             changes.AddRange(wanted.Where(flow => !had.Contains(flow)).Select(FlowMod.Add));
             changes.AddRange(had.Where(old => !wanted.Any(flow => flow.Key == old.Key)).Select(old => FlowMod.DeleteStrict(old.Key)));
             if (wanted.IsEmpty)
