@@ -69,7 +69,7 @@ mkdir -p "${root%/*}"
   # Checkouts share the cache, and one of them may be creating the system right now.
   flock 9
   if [ ! -e "$root/.complete" ]; then
-    flock "${root%/*}/debian.lock" "$scripts/install-dependencies.sh" image
+    "$scripts/install-dependencies.sh" image
     step "creating a Debian $1 system in $root" create
   fi
 } 9>"$root.lock" >&2
