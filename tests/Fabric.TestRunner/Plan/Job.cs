@@ -28,6 +28,9 @@ internal abstract record Job(string Project, Kernel Kernel)
     /// <summary>The option of scripts/test-kernel.sh that provides Kubernetes, usually outside the guest; null if the job needs none.</summary>
     public string? Outside { get; init; }
 
+    /// <summary>Whether it runs on the host, but starts a guest itself. Its namespaces have no network to download one.</summary>
+    public bool StartsGuest { get; init; }
+
     /// <summary>The Debian release whose programs it uses, as scripts/on-debian.sh names it; null: this machine's.</summary>
     public string? Release { get; init; }
 }

@@ -51,7 +51,7 @@ internal static class Shards
             .. Releases.KernelShards,
             .. EndToEndShards(),
             .. Releases.UserspaceShards,
-            new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui }),
+            new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui, StartsGuest = true }),
             new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
             new("demos", Minutes(10), [.. ((string[][])[[], ["--kubernetes"], ["--compat"]])
                 .Select(arguments => new ProgramJob(Demo, Kernel.Host, arguments) { Needs = Needs.Programs })]),

@@ -10,8 +10,12 @@ internal sealed class Guests(Machine machine, bool mayBuild, CancellationToken c
     public static string NameOf(Kernel kernel) => kernel == Kernel.Uml ? "uml" : "debian";
 
     /// <returns>Null if the job can run, else the result that it gets instead.</returns>
-    public async Task<TestResult?> PrepareAsync(Job job) => await OnceAsync($"{job.Kernel}", () => PrepareKernelAsync(job.Kernel))
-        ?? (job.Release is { } release ? await OnceAsync(release, () => PrepareReleaseAsync(release)) : null);
+    public async Task<TestResult?> PrepareAsync(Job job)
+    {
+        var kernel = job.StartsGuest ? Kernel.Debian : job.Kernel;
+        return await OnceAsync($"{kernel}", () => PrepareKernelAsync(kernel))
+            ?? (job.Release is { } release ? await OnceAsync(release, () => PrepareReleaseAsync(release)) : null);
+    }
 
     private Task<TestResult?> OnceAsync(string name, Func<Task<TestResult?>> prepare)
     {
