@@ -147,7 +147,7 @@ unguard_services() {
 install_packages() {
   # One run at a time: apt-get update does not wait for its lock, and the first run to end would remove the other's policy.
   exec 8<"${policy%/*}"
-  flock 8
+  flock --nonblock 8 || step 'waiting for another installation' flock 8
   trap 'unguard_services; flock --unlock 8' EXIT
   trap 'exit 130' INT
   trap 'exit 143' TERM HUP
