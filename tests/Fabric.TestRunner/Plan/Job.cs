@@ -17,8 +17,8 @@ internal enum Kernel
 /// <param name="Project">The folder of the project that must be built, from the root.</param>
 internal abstract record Job(string Project, Kernel Kernel)
 {
-    /// <summary>Its program starts what <see cref="Outside"/> asks for.</summary>
-    public const string OutsideProject = "tests/Fabric.KubernetesApi";
+    /// <summary>Its program starts what <see cref="KubernetesOption"/> asks for.</summary>
+    public const string KubernetesProject = "tests/Fabric.KubernetesApi";
 
     public string ProjectName => Path.GetFileName(Project);
 
@@ -26,7 +26,7 @@ internal abstract record Job(string Project, Kernel Kernel)
     public Needs Needs { get; init; }
 
     /// <summary>The option of scripts/test-kernel.sh that provides Kubernetes, usually outside the guest; null if the job needs none.</summary>
-    public string? Outside { get; init; }
+    public string? KubernetesOption { get; init; }
 
     /// <summary>Whether it runs on the host, but starts a guest itself. Its namespaces have no network to download one.</summary>
     public bool StartsGuest { get; init; }

@@ -10,7 +10,11 @@ internal static class Jobs
         new(project, Kernel.Host, classes ?? ClassSelection.All) { Needs = NeedsOf(project), Condition = "Tier!=kernel" };
 
     public static TestJob InGuest(string project, ClassSelection? classes = null) =>
-        new(project, Kernel.Uml, classes ?? ClassSelection.All) { Needs = NeedsOf(project), Outside = project == KernelTests ? "--api-server" : null };
+        new(project, Kernel.Uml, classes ?? ClassSelection.All)
+        {
+            Needs = NeedsOf(project),
+            KubernetesOption = project == KernelTests ? "--api-server" : null,
+        };
 
     public static TestJob Needing(this TestJob job, Needs more) => job with { Needs = job.Needs | more };
 

@@ -37,11 +37,12 @@ internal static class Shards
     {
         Part[] named =
         [
-            new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images) with { Outside = "--control-plane" }),
+            new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images)
+                with { KubernetesOption = "--control-plane" }),
             new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
             new("kernel-image", Minutes(5), InGuest(EndToEnd, ClassSelection.Of("Encryption/EncryptedImage")).Needing(Needs.Images)),
             new("kernel-routing", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("Bgp/*", "Routing/DirectRouting", "Routing/RoutingMode"))),
-            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*")) with { Outside = "--api-server-inside" }),
+            new("kernel-domain-names", Minutes(15), InGuest(EndToEnd, ClassSelection.Of("DomainNames/*")) with { KubernetesOption = "--api-server-inside" }),
             new("kernel-features", Minutes(15), InGuest(KernelTests, new(null, ["Encryption/*"]))),
             new("kernel-pipeline", Minutes(15),
                 InGuest(NodeTests, ClassSelection.Of("*Traffic", "Pipeline/PipelineSecurity")),

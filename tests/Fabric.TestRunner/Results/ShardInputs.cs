@@ -41,7 +41,7 @@ internal static partial class ShardInputs
     }
 
     /// <summary>The runner is no input, so that a change to one shard's definition leaves the other results valid. This is what the runner decides.</summary>
-    private static string Describe(Checkout checkout, Job job) => $"{job.Project} {job.Kernel} {job.Outside} {job.Release} " + job switch
+    private static string Describe(Checkout checkout, Job job) => $"{job.Project} {job.Kernel} {job.KubernetesOption} {job.Release} " + job switch
     {
         TestJob tests => $"{tests.Condition} {string.Join(' ', checkout.ClassesOf(job.Project).Where(tests.Classes.Contains).Select(found => found.FullName))}",
         ProgramJob program => string.Join(' ', program.Arguments),
@@ -54,8 +54,8 @@ internal static partial class ShardInputs
         foreach (var job in shard.Jobs)
         {
             AddProject(checkout, job.Project, files);
-            if (job.Outside is not null)
-                AddProject(checkout, Job.OutsideProject, files);
+            if (job.KubernetesOption is not null)
+                AddProject(checkout, Job.KubernetesProject, files);
         }
         var selected = shard.Jobs.OfType<TestJob>().SelectMany(job => checkout.ClassesOf(job.Project).Where(job.Classes.Contains))
             .SelectMany(found => found.Files);

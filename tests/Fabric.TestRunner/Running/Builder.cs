@@ -40,7 +40,7 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
         if (!parts.Any(part => part.Needs.HasFlag(Needs.Solution)))
         {
             var projects = parts.SelectMany(part => part.Jobs)
-                .SelectMany(job => job.Outside is null ? [job.Project] : new[] { job.Project, Job.OutsideProject })
+                .SelectMany(job => job.KubernetesOption is null ? [job.Project] : new[] { job.Project, Job.KubernetesProject })
                 .Distinct().Select(project => checkout.FilesIn(project).Single(Checkout.IsProject));
             var filter = Path.Combine(resultFolder, "projects.slnf");
             await File.WriteAllTextAsync(filter, JsonSerializer.Serialize(new { solution = new { path = solution, projects } }), cancellationToken);

@@ -68,7 +68,7 @@ internal sealed partial class JobRunner(Checkout checkout, Machine machine, Buil
         // A guest's setup changes the network, so it is isolated in any case.
         .. machine.CanIsolate || job.Kernel != Kernel.Host
             ? [.. Machine.Isolation, Machine.Script("test-isolated.sh"), $"{files}.left"] : Array.Empty<string>(),
-        .. job.Kernel == Kernel.Host ? [] : new[] { Machine.Script("test-kernel.sh"), job.Outside }.OfType<string>(),
+        .. job.Kernel == Kernel.Host ? [] : new[] { Machine.Script("test-kernel.sh"), job.KubernetesOption }.OfType<string>(),
     ];
 
     private async Task<IEnumerable<string>> CommandAsync(Job job, string name)
