@@ -36,16 +36,18 @@ internal static class FlowRecordParts
     private static void AddExports(this IServiceCollection services, NodeName node, FlowRecordOptions records) => services
         .AddPart(s => new FlowExports(
         [
-            .. records.Exports.Select(to => new ExportQueue(to, SinkOf(to, node), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())),
+            .. from target in records.Exports
+               let time = s.GetRequiredService<TimeProvider>()
+               select new ExportQueue(target, SinkOf(target, node, time), time, s.GetRequiredService<AgentLog>()),
         ]))
         .AddStatus<FlowExports>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<FlowExports>())
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<FlowExports>());
 
-    private static IFlowSink SinkOf(FlowExportTarget target, NodeName node) => target.Format switch
+    private static IFlowSink SinkOf(FlowExportTarget target, NodeName node, TimeProvider time) => target.Format switch
     {
         FlowExportFormat.JsonLines => new JsonLinesSink(target.Url.LocalPath),
         FlowExportFormat.Ipfix => new IpfixSink(target.Url.IdnHost, target.Url.Port, node),
-        FlowExportFormat.Otlp => new OtlpSink(target.Url, node),
+        FlowExportFormat.Otlp => new OtlpSink(target.Url, node, time),
     };
 
     private static Func<NodeSnapshot> SnapshotOf(IServiceProvider services)

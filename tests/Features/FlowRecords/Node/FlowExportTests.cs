@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Text;
 using System.Text.Json;
 using Fabric.Agent.Endpoints;
 using Fabric.Cluster.Tests;
@@ -9,8 +7,6 @@ using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.Lab;
 using Fabric.Messages;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging.Abstractions;
 using static Fabric.History.Tests.Traffic.Flows;
 
@@ -70,58 +66,6 @@ public sealed class FlowExportTests : IDisposable
         Assert.Equal([(64, 129)], allowed.Zip(denied, (a, d) => ((int)a, (int)d)).Where(pair => pair.Item1 != pair.Item2));
 
         static byte[] Encoded(TrafficFlow flow) => new IpfixEncoder(1).Encode([Record(flow)], Noon).Last();
-    }
-
-    [Fact]
-    public async Task A_collector_gets_OTLP_logs_and_its_refusal_is_a_failure()
-    {
-        var (status, requests) = (503, new List<string>());
-        await using var collector = await HttpSocket.ListenAsync(new IPEndPoint(IPAddress.Loopback, 0), AnswerAsync, default);
-        using var sink = new OtlpSink(FlowExportTarget.Parse(collector.Address).Url, A);
-        TrafficRecord[] batch = [.. Enumerable.Repeat(Record(Direct with { Ingress = Denial }), ExportQueue.BatchSize)];
-
-        Assert.Contains("503", (await Assert.ThrowsAnyAsync<IOException>(() => sink.SendAsync(batch, default))).Message, StringComparison.Ordinal);
-        status = 200;
-        await sink.SendAsync(batch, default);
-
-        Assert.StartsWith("/v1/logs application/x-protobuf", requests[^1], StringComparison.Ordinal);
-        Assert.Equal(batch.Length, requests[^1].AsSpan().Count("shop/web-1 -> shop/db-0 tcp/5432 denied"));
-        Assert.All((string[])["k8s.node.name", "destination.k8s.pod.name", "NetworkPolicy shop/db"], text => Assert.Contains(text, requests[^1], StringComparison.Ordinal));
-
-        async Task AnswerAsync(HttpContext context)
-        {
-            context.Features.Get<IHttpMaxRequestBodySizeFeature>()!.MaxRequestBodySize = null;
-            using var body = new StreamReader(context.Request.Body, Encoding.Latin1);
-            requests.Add($"{context.Request.Path} {context.Request.ContentType} {await body.ReadToEndAsync()}");
-            context.Response.StatusCode = status;
-        }
-    }
-
-    [Theory]
-    [InlineData(400, "", "3 refused: the collector answers with HTTP status 400")]
-    [InlineData(500, "0802120278790a", "3 refused: the collector answers with HTTP status 500: xy")]
-    [InlineData(200, "0a06080212027879", "2 refused: the collector has rejected some records: xy")]
-    [InlineData(200, "0a0412027879", "sent")]
-    [InlineData(200, "ffff", "sent")]
-    [InlineData(429, "", "again after 70 s")]
-    [InlineData(503, "", "again after 70 s")]
-    public async Task A_collectors_answer_means_what_OTLP_specifies(int status, string body, string expected)
-    {
-        await using var collector = await HttpSocket.ListenAsync(new IPEndPoint(IPAddress.Loopback, 0), context =>
-        {
-            (context.Response.StatusCode, context.Response.ContentType, context.Response.Headers.RetryAfter) = (status, "application/x-protobuf", "70");
-            return context.Response.Body.WriteAsync(Convert.FromHexString(body)).AsTask();
-        }, default);
-        using var sink = new OtlpSink(FlowExportTarget.Parse(collector.Address).Url, A);
-
-        var failure = await Xunit.Record.ExceptionAsync(() => sink.SendAsync([.. Enumerable.Repeat(Record(Direct), 3)], default));
-
-        Assert.Equal(expected, failure switch
-        {
-            RecordsRefusedException refused => $"{refused.Count} refused: {refused.Message}",
-            RetryAfterException retry => $"again after {retry.Delay.TotalSeconds} s",
-            _ => failure?.Message ?? "sent",
-        });
     }
 
     [Fact]

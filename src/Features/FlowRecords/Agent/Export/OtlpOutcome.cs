@@ -4,37 +4,56 @@ using Google.Protobuf;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Captures the result of the exporter's request, which the SDK does not expose, and interprets it by the OTLP/HTTP specification.</summary>
-internal sealed class OtlpOutcome() : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
+internal sealed class OtlpOutcome(TimeProvider time) : DelegatingHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
 {
     private const int MaxResponseBytes = 64 * 1024, MaxMessageLength = 200;
 
-    private static readonly TimeSpan s_maxRetryAfter = TimeSpan.FromHours(1);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(10), s_maxRetryAfter = TimeSpan.FromHours(1);
 
-    private volatile Exception? _failure;
-    private int _records;
+    private volatile PendingBatch? _pending;
 
-    /// <summary>The exception for <see cref="IFlowSink.SendAsync"/> to throw; null if the collector accepted all records.</summary>
-    public Exception? Failure => _failure;
-
-    public void Begin(int records) => (_records, _failure) = (records, new IOException("the collector did not answer"));
+    /// <summary>Waits for the collector's answer to the request that <paramref name="export"/> starts. Throws as <see cref="IFlowSink.SendAsync"/>.</summary>
+    public async Task AwaitAsync(int records, Action export, CancellationToken cancellationToken)
+    {
+        using var abort = new CancellationTokenSource();
+        var pending = _pending = new PendingBatch(records, abort.Token);
+        var answer = pending.Failure.Task.WaitAsync(s_timeout, time, cancellationToken);
+        try
+        {
+            export();
+            if (await answer is { } failure)
+                throw failure;
+        }
+        catch (TimeoutException)
+        {
+            throw new IOException($"the collector did not answer within {s_timeout.TotalSeconds} s");
+        }
+        finally
+        {
+            // The SDK has one thread for requests, which the next batch needs.
+            abort.Cancel();
+        }
+    }
 
     protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
         SendAsync(request, cancellationToken).GetAwaiter().GetResult();
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        var pending = _pending ?? throw new InvalidOperationException("the exporter sends a request without a batch");
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, pending.Aborted);
         try
         {
-            using var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            using var response = await base.SendAsync(request, abort.Token).ConfigureAwait(false);
             var body = new byte[MaxResponseBytes];
-            var stream = await response.Content.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
-            var length = await stream.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
-            _failure = FailureOf(response, ByteString.CopyFrom(body, 0, length));
+            var stream = await response.Content.ReadAsStreamAsync(abort.Token).ConfigureAwait(false);
+            var length = await stream.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, abort.Token).ConfigureAwait(false);
+            pending.Failure.TrySetResult(FailureOf(response, ByteString.CopyFrom(body, 0, length), pending.Records));
             return new HttpResponseMessage(response.StatusCode);
         }
-        catch (HttpRequestException e)
+        catch (Exception e) when (e is HttpRequestException or IOException)
         {
-            _failure = new IOException(e.Message, e);
+            pending.Failure.TrySetResult(new IOException(e.Message, e));
             throw;
         }
     }
@@ -68,18 +87,24 @@ internal sealed class OtlpOutcome() : DelegatingHandler(new SocketsHttpHandler {
     private static string ReasonIn(ByteString message) => Field(message, 2).Bytes.ToStringUtf8() is { Length: > 0 } text
         ? $": {string.Concat(text.Take(MaxMessageLength).Select(letter => char.IsControl(letter) ? ' ' : letter))}" : "";
 
-    private Exception? FailureOf(HttpResponseMessage response, ByteString body)
+    private static Exception? FailureOf(HttpResponseMessage response, ByteString body, int records)
     {
         body = response.Content.Headers.ContentType?.MediaType == "application/x-protobuf" ? body : ByteString.Empty;
         if (response.IsSuccessStatusCode)
         {
             var partial = Field(body, 1).Bytes;
             return Field(partial, 1).Number is > 0 and var rejected
-                ? new RecordsRefusedException($"the collector has rejected some records{ReasonIn(partial)}", Math.Min(rejected, _records)) : null;
+                ? new RecordsRefusedException($"the collector has rejected some records{ReasonIn(partial)}", Math.Min(rejected, records)) : null;
         }
         var message = $"the collector answers with HTTP status {(int)response.StatusCode}{ReasonIn(body)}";
         return response.StatusCode
             is HttpStatusCode.TooManyRequests or HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout
-            ? new RetryAfterException(message, RetryAfter(response)) : new RecordsRefusedException(message, _records);
+            ? new RetryAfterException(message, RetryAfter(response)) : new RecordsRefusedException(message, records);
+    }
+
+    private sealed record PendingBatch(int Records, CancellationToken Aborted)
+    {
+        /// <summary>Its result is null if the collector accepted all records.</summary>
+        public TaskCompletionSource<Exception?> Failure { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

@@ -10,17 +10,18 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Sends each record as an OpenTelemetry log record, by OTLP over HTTP. <c>OTEL_EXPORTER_OTLP_HEADERS</c> adds credentials.</summary>
 internal sealed class OtlpSink : IFlowSink
 {
-    private readonly OtlpOutcome _outcome = new();
+    private readonly OtlpOutcome _outcome;
     private readonly BatchLogRecordExportProcessor _processor;
     private readonly ILoggerFactory _factory;
     private readonly ILogger _logger;
 
-    public OtlpSink(Uri endpoint, NodeName node)
+    public OtlpSink(Uri endpoint, NodeName node, TimeProvider time)
     {
+        _outcome = new OtlpOutcome(time);
         var exporter = new OtlpLogExporter(new OtlpExporterOptions
         {
             Endpoint = endpoint, Protocol = OtlpExportProtocol.HttpProtobuf,
-            HttpClientFactory = () => new HttpClient(_outcome, disposeHandler: false) { Timeout = TimeSpan.FromSeconds(10) },
+            HttpClientFactory = () => new HttpClient(_outcome, disposeHandler: false),
         });
         // It sends only when it is flushed, so that each batch is one request with a known outcome.
         _processor = new BatchLogRecordExportProcessor(exporter, 2 * ExportQueue.BatchSize, int.MaxValue, maxExportBatchSize: 2 * ExportQueue.BatchSize);
@@ -33,18 +34,16 @@ internal sealed class OtlpSink : IFlowSink
         _logger = _factory.CreateLogger("fabric.flow");
     }
 
-    public async Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken)
+    public Task SendAsync(IReadOnlyList<TrafficRecord> records, CancellationToken cancellationToken)
     {
-        _outcome.Begin(records.Count);
         foreach (var record in records)
         {
             var text = $"{record.Flow.Source} -> {record.Flow.Target} {record.Flow.PortName} {Names.Of(record.Flow.Verdict)}";
             _logger.Log(record.Flow.Verdict == TrafficVerdict.Allowed ? LogLevel.Information : LogLevel.Warning,
                 default, AttributesOf(record), null, (_, _) => text);
         }
-        await Task.Run(() => _processor.ForceFlush(), cancellationToken).WaitAsync(cancellationToken);
-        if (_outcome.Failure is { } failure)
-            throw failure;
+        // The flush only starts the export. Its own wait would end after a second, with or without an answer.
+        return _outcome.AwaitAsync(records.Count, () => _processor.ForceFlush(0), cancellationToken);
     }
 
     public void Dispose()
