@@ -22,9 +22,10 @@ public sealed class PolicyCounters
         var parts = places.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
         if (state.Bridge.Configured is { } bridge)
             parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfRuling(r, bridge.Vni, []).First()));
+        var isUserspace = state.Bridge.Configured is { } configured && !DatapathTypes.IsKernel(configured.DatapathType);
         foreach (var (pod, network, address) in Selected(state))
         {
-            parts.AddRange(PolicyFlows.OfPod(pod, network, address, id => places.TryGetValue(id, out var known) ? known : null));
+            parts.AddRange(PolicyFlows.OfPod(pod, network, address, id => places.TryGetValue(id, out var known) ? known : null, isUserspace));
             foreach (var (direction, flow) in PolicyFlows.Undecided(pod, network, address))
                 _pods[flow] = new PodDirection(pod.Key, direction);
         }

@@ -42,12 +42,9 @@ internal static class PolicyFlows
         }
     }
 
-    /// <summary>
-    /// The userspace datapath continues with a datagram's fragments, and only the first has ports. The later ones may pass any rule that allows a UDP
-    /// port, because their receiver can't use them without the first.
-    /// </summary>
+    /// <summary>The port clauses for later fragments, which only the userspace datapath needs.</summary>
     internal static IEnumerable<PolicyPart> OfLaterFragments(PolicyRule rule, RulePosition place) =>
-        from ports in (rule.Action == PolicyAction.Accept ? rule.Ports ?? [] : []).Where(p => p is { Protocol: PortRange.Udp, IsAll: false }).Take(1)
+        from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).Take(1)
         from v6 in (bool[])[false, true]
         select Clause(PolicyOwner.Of(ports), rule, place, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
 
@@ -73,13 +70,14 @@ internal static class PolicyFlows
         direction == PolicyDirection.Egress ? RegisterLayout.EgressRound : RegisterLayout.IngressRound;
 
     /// <summary>A member of one of the sets that the rule names.</summary>
-    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition place, PolicyPeer peer) =>
-        PolicyMatches.Peer(rule.Direction, peer.Block).ToPorts(peer.Port).Select(match => Clause(PolicyOwner.Of(peer.Block), rule, place, match, 2));
+    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition place, PolicyPeer peer, bool isUserspace) =>
+        ToNamedPort(PolicyMatches.Peer(rule.Direction, peer.Block), rule, peer.Port, isUserspace)
+            .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, place, match, 2));
 
     /// <summary>An address of a pod that policies select.</summary>
     /// <param name="placeOf">Looks up a rule of the pod; null if the node does not know it.</param>
     internal static IEnumerable<PolicyPart> OfPod(
-        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> placeOf)
+        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> placeOf, bool isUserspace)
     {
         var (from, to) = (PolicyMatches.Subject(PolicyDirection.Egress, network, address), PolicyMatches.Subject(PolicyDirection.Ingress, network, address));
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
@@ -95,7 +93,7 @@ internal static class PolicyFlows
         foreach (var (applied, known) in rules)
         {
             var (rule, place) = known!.Value;
-            foreach (var match in (rule.Direction == PolicyDirection.Egress ? from : to).ToPorts(applied.Port))
+            foreach (var match in ToNamedPort(rule.Direction == PolicyDirection.Egress ? from : to, rule, applied.Port, isUserspace))
             {
                 yield return place.Clauses == 1
                     ? new PolicyPart(owner, Key(place.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
@@ -192,6 +190,17 @@ internal static class PolicyFlows
 
     /// <summary>The same meter while flow records are on: about 800 SYN packets a second.</summary>
     internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: Meter.MaxControllerBurstKilobits);
+
+    /// <summary>
+    /// The userspace datapath continues with a datagram's fragments, and only the first has ports. The later ones may pass any rule that allows a UDP
+    /// port, because their receiver can't use them without the first.
+    /// </summary>
+    private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>
+        rule.Action == PolicyAction.Accept && ports is { Protocol: PortRange.Udp, IsAll: false };
+
+    /// <summary>Restricts a pod's match to the number that a named port has there, if the rule has one.</summary>
+    private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>
+        isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments()) : pod.ToPorts(port);
 
     private static PolicyPart ToNode(PersistenceId owner, Match match, bool isClosed, int clause)
     {

@@ -24,7 +24,10 @@ internal static class PolicyMatches
     internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
 
     /// <summary>The fragments of UDP datagrams, except the first.</summary>
-    internal static Match LaterFragments(bool v6) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later);
+    internal static Match LaterFragments(bool v6) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).LaterFragments();
+
+    /// <summary>The same among the packets of a match, which must name an address family.</summary>
+    internal static Match LaterFragments(this Match match) => match.CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later);
 
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
     internal static IEnumerable<Match> ToPorts(this Match match, PortRange? ports)

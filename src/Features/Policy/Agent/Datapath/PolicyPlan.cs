@@ -154,8 +154,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             {
                 if (!changes.TryGetValue(set, out var change))
                     changes[set] = change = SetDifference.Between(_policies, now, set);
-                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p)));
-                _flows.Add(change.Added.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p)));
+                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p, _isUserspace)));
+                _flows.Add(change.Added.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p, _isUserspace)));
             }
         }
     }
@@ -163,7 +163,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private IEnumerable<PolicyPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
         PolicyFlows.OfRule(rule.Rule, rule.Place).Concat(_isUserspace ? PolicyFlows.OfLaterFragments(rule.Rule, rule.Place) : [])
             .Concat((rule.Rule.Peers ?? []).Distinct()
-                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.OfPeer(rule.Rule, rule.Place, peer)));
+                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.OfPeer(rule.Rule, rule.Place, peer, _isUserspace)));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {
@@ -184,7 +184,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
                 continue;
             var (servers, judged) = (_servers.GetValueOrDefault(attachment), PolicyFlows.JudgedFor(policies, id => PlaceOf(id)?.Rule));
             var zone = (ushort)state.ZoneOf(port, bridge)!.Value;
-            var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PlaceOf)
+            var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PlaceOf, _isUserspace)
                 .Concat(MidStreamFlows.OfPod(judged, zone, a.Address, servers))).ToImmutableArray();
             _pods[attachment] = new PlannedPod(port.Request!, vni, policies, servers, parts);
             _flows.Add(parts);

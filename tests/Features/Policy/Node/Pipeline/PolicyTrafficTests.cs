@@ -48,6 +48,39 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         Assert.Equal($"1A {lab.Pod1B.Address(v6)}", await LabTraffic.AskAsync(lab.Pod1B.Namespace, service, 80));
     }
 
+    [SkippableTheory]
+    [InlineData(PolicyDirection.Ingress, false, false)]
+    [InlineData(PolicyDirection.Ingress, true, false)]
+    [InlineData(PolicyDirection.Ingress, true, true)]
+    [InlineData(PolicyDirection.Egress, false, false)]
+    [InlineData(PolicyDirection.Egress, true, false)]
+    public async Task Fragmented_datagrams_pass_only_to_the_port_of_a_rule(PolicyDirection direction, bool isNamed, bool isForAllPeers)
+    {
+        NeedsLab();
+        var (port, isEgress) = (new PortRange(PortRange.Udp, Port), direction == PolicyDirection.Egress);
+        var (client, server) = isEgress ? (lab.Pod1A, lab.Pod1B) : (lab.Pod1B, lab.Pod1A);
+        // A named port's number comes with the pod that has it: the peer for egress, and the selected pod for ingress.
+        var rule = PolicyStates.Rule(1, direction, isForAllPeers ? null : ["1B"], isNamed ? [] : [port]);
+        var pod = new PodPolicies("default", "1A", null, false, !isEgress, isEgress, [new AppliedRule(1, isNamed && !isEgress ? port : null)]);
+        await ApplyAsync(new PoliciesChanged("a policy", [rule], [], [], [], [pod], []), Members("1B", lab.Pod1B, isNamed && isEgress ? port : null));
+        using var allowed = LabTraffic.ServeDatagrams(server.Namespace, IPAddress.IPv6Any, Port, "allowed");
+        using var denied = LabTraffic.ServeDatagrams(server.Namespace, IPAddress.IPv6Any, Port + 1, "denied");
+        try
+        {
+            // The datapath must not use the cached verdicts of earlier policies.
+            lab.Node1.Ovs.Appctl("revalidator/purge");
+            foreach (var v6 in (bool[])[false, true])
+                Assert.Equal($"allowed {client.Address(v6)}", await AskAsync(v6, Port));
+            Assert.All(await Task.WhenAll(AskAsync(v6: false, Port + 1), AskAsync(v6: true, Port + 1)), Assert.Null);
+        }
+        finally
+        {
+            await ApplyAsync(new PoliciesChanged("all are gone", [], [1], [], ["1B"], [], ["default/1A"]));
+        }
+
+        Task<string?> AskAsync(bool v6, int number) => LabTraffic.AskDatagramAsync(client.Namespace, server.Address(v6), number, bytes: 4000);
+    }
+
     [SkippableFact]
     public async Task A_revoked_policy_ends_the_connection_that_it_allowed_and_no_other()
     {
@@ -188,8 +221,8 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
             IngressPolicies = [new PolicyRef("NetworkPolicy", "default", "db")],
         }], []);
 
-    private static PoliciesChanged Members(string set, PipelinePod pod) => new("a pod", [], [],
-        [new PeerSetChanged(set, [.. pod.Endpoint.Addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width)))], [])], [], [], []);
+    private static PoliciesChanged Members(string set, PipelinePod pod, PortRange? port = null) => new("a pod", [], [],
+        [new PeerSetChanged(set, [.. pod.Endpoint.Addresses.Select(a => new PolicyPeer(new Cidr(a, a.Width), port))], [])], [], [], []);
 
     /// <summary>Brings node 1 to a state with these changes, as the agent does.</summary>
     private async Task ApplyAsync(params PoliciesChanged[] changes)
