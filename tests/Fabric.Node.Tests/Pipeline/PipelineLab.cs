@@ -71,6 +71,7 @@ public sealed class PipelineLab : IAsyncLifetime
         var flows = Node1.NodeFlows(Node2).Where(missing).ToList();
         Assert.NotEmpty(flows);
         await Node1.ChangeAsync(flows, []);
+        PurgeDatapaths();
         try
         {
             await run();
@@ -78,7 +79,17 @@ public sealed class PipelineLab : IAsyncLifetime
         finally
         {
             await Node1.ChangeAsync([], flows);
+            PurgeDatapaths();
         }
+    }
+
+    /// <summary>
+    /// Removes the datapaths' cached flows. They outlive a change of the flow tables for a moment, and let a packet overtake one that waits for its upcall.
+    /// </summary>
+    internal void PurgeDatapaths()
+    {
+        Node1.Ovs.Appctl("revalidator/purge");
+        Node2.Ovs.Appctl("revalidator/purge");
     }
 
     private T Keep<T>(T thing) where T : IDisposable

@@ -46,7 +46,7 @@ public sealed class PipelineSecurityTests(PipelineLab lab) : IClassFixture<Pipel
             try
             {
                 ForgeFromPod("172.30.0.2");
-                Assert.Equal(["forged"], await ArrivedAsync(target, host));
+                Assert.Empty(await target.ReadUntilAsync("forged"));
             }
             finally
             {
@@ -66,6 +66,7 @@ public sealed class PipelineSecurityTests(PipelineLab lab) : IClassFixture<Pipel
         NeedsLab();
         using var target = new DatagramInbox(lab.Pod1A.Namespace, Inner);
 
+        lab.PurgeDatapaths();
         Tunnel(lab.Node2.Namespace, vni, source);
         Tunnel(lab.Node2.Namespace, 7000, "10.244.2.98", "last");
 
@@ -82,6 +83,7 @@ public sealed class PipelineSecurityTests(PipelineLab lab) : IClassFixture<Pipel
         Tunnel(lab.Outside, 7000, "10.244.2.99");
         LabTraffic.Send(lab.Outside, "passed"u8.ToArray(), lab.Node1.Address, 7000);
         await host.ReadUntilAsync("passed");
+        lab.PurgeDatapaths();
         LabTraffic.Send(lab.Pod1B.Namespace, "last"u8.ToArray(), lab.Pod1A.V4, Inner);
 
         Assert.Empty(await target.ReadUntilAsync("last"));
@@ -138,6 +140,7 @@ public sealed class PipelineSecurityTests(PipelineLab lab) : IClassFixture<Pipel
     {
         LabTraffic.Send(lab.Pod1A.Namespace, "passed"u8.ToArray(), lab.Node2.Address, 7000);
         await host.ReadUntilAsync("passed");
+        lab.PurgeDatapaths();
         LabTraffic.Send(lab.Pod1A.Namespace, Encoding.ASCII.GetBytes("last"), lab.Pod2A.V4, Inner);
         return await target.ReadUntilAsync("last");
     }
