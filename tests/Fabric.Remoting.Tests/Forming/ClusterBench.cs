@@ -51,8 +51,9 @@ public abstract class ClusterBench : IAsyncLifetime
     /// <summary>Waits until these agents, and nobody else, are up and reached in one cluster, as each of them sees it.</summary>
     internal async Task AssertOneAsync(params TestAgent[] agents)
     {
+        // Akka shows a member as up a moment before its agent's status has the epoch.
         await Wait.UntilAsync(
-            () => agents[0].Members.Length == agents.Length && agents.All(a => a.Members.SequenceEqual(agents[0].Members)),
+            () => agents[0].Members.Length == agents.Length && agents.All(a => a.Cluster.Status.IsUp && a.Members.SequenceEqual(agents[0].Members)),
             () => $"{agents.Length} agents are one cluster: {Story(agents)}");
         Assert.Single(agents.Select(a => a.Cluster.Status.Epoch).Distinct());
     }
