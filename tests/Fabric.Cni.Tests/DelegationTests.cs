@@ -5,6 +5,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Cni.Tests;
 
 /// <summary>Exec frames: delegated plugins run by the binary on the host.</summary>
+[Trait("Feature", "cni")]
 public sealed class DelegationTests : IDisposable
 {
     private readonly ScriptedAgent _agent = new();

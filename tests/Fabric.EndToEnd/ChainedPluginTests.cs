@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>The CNI project's plugins behind Fabric in a list, as the table in docs/reference/cni.md tells of them.</summary>
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class ChainedPluginTests(CniLab lab)
 {
     [SkippableFact]

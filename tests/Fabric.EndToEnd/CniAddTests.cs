@@ -11,6 +11,7 @@ public sealed class CniLabFixture : ICollectionFixture<CniLab>;
 
 /// <summary>ADD with the real binary, the real agent, the real kernel and a real Open vSwitch.</summary>
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class CniAddTests(CniLab lab)
 {
     [SkippableFact]

@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Bad input, other users and broken peers: a precise answer or none, and nothing changed.</summary>
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class CniBoundaryTests(CniLab lab)
 {
     [SkippableTheory]

@@ -3,6 +3,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class CniCheckTests(CniLab lab)
 {
     [SkippableFact]

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 namespace Fabric.EndToEnd;
 
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class CniDelTests(CniLab lab)
 {
     [SkippableFact]

@@ -4,6 +4,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class CniGcStatusTests(CniLab lab)
 {
     [SkippableFact]

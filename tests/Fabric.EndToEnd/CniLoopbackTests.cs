@@ -4,6 +4,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The CNI binary in the place of the plugin <c>loopback</c>, and the reference plugin.</summary>
+[Trait("Feature", "cni")]
 public sealed class CniLoopbackTests
 {
     [SkippableTheory]

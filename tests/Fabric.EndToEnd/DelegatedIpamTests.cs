@@ -4,6 +4,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Addresses from the reference plugin host-local, which the binary runs on the host.</summary>
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class DelegatedIpamTests(CniLab lab)
 {
     /// <summary>The newest that the packaged plugin speaks.</summary>

@@ -4,6 +4,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Fabric behind other plugins in a list of plugins.</summary>
 [Collection(nameof(CniLab))]
+[Trait("Feature", "cni")]
 public sealed class PrevResultTests(CniLab lab)
 {
     private static readonly JsonNode Earlier = JsonNode.Parse("""

@@ -8,6 +8,7 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Virtual networks whose subnets are the same, on two nodes.</summary>
+[Trait("Feature", "virtual-networks")]
 public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IClassFixture<VirtualNetworkTests.NetworkLab>
 {
     private static readonly TimeSpan LeavesWithin = TimeSpan.FromSeconds(60);

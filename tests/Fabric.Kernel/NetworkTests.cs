@@ -4,6 +4,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Dual-stack virtual, routed and provider networks.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "virtual-networks")]
 public sealed class NetworkTests(KernelLab lab)
 {
     private const int Port = KernelLab.Port;

@@ -8,6 +8,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Packets between pods, nodes and the outside.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "cni")]
 public sealed partial class PodTrafficTests(KernelLab lab)
 {
     private const int Port = KernelLab.Port;

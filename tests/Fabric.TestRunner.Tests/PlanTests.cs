@@ -44,9 +44,12 @@ public sealed class PlanTests
             Assert.All(job.Classes.Included ?? [],
                 pattern => Assert.Contains(s_checkout.ClassesOf(job.Project), found => ClassSelection.Matches(pattern, found)));
         }
-        Assert.All(Features.Classes.Values.SelectMany(patterns => patterns),
-            pattern => Assert.Contains(AllClasses, found => ClassSelection.Matches(pattern, found.Class)));
     }
+
+    [Fact]
+    public void Every_class_in_the_folder_of_a_feature_has_the_trait_Feature() => Assert.All(
+        AllClasses.Select(found => found.Class).Where(found => found.Files[0].StartsWith("tests/Features/", StringComparison.Ordinal)),
+        found => Assert.True(found.Features.Any(), $"{found.FullName}: add the trait Feature on the line above the class"));
 
     [Fact]
     public void No_shard_has_a_budget_of_more_than_20_minutes() => Assert.All(s_shards, shard => Assert.InRange(shard.Budget.TotalMinutes, 1, 20));

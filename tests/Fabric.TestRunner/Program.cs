@@ -2,10 +2,11 @@ using System.CommandLine;
 using Fabric.Lab;
 using Fabric.TestRunner;
 
+var checkout = Checkout.Read(LabCheckout.Root);
 var all = new Option<bool>("--all") { Description = "Run the shards of the full tier that have no green result for this tree" };
 var again = new Option<bool>("--again") { Description = "With --all: also run the shards that are green" };
 var status = new Option<bool>("--status") { Description = "Run nothing, and print the shards' results. The exit code is 1 unless all are green" };
-var feature = new Option<string?>("--feature") { Description = $"Run one feature's tests on both datapaths: {string.Join(", ", Features.Classes.Keys)}" };
+var feature = new Option<string?>("--feature") { Description = $"Run one feature's tests on both datapaths: {string.Join(", ", Features.Names(checkout))}" };
 var filter = new Option<string?>("--filter") { Description = "Run only the tests that this expression of dotnet test --filter selects" };
 var format = new Option<string>("--output") { Description = "The format of the summary", DefaultValueFactory = _ => "table" }.AcceptOnlyFromAmong("table", "json");
 var names = new Argument<string[]>("names") { Description = "Test projects, or with --all also shards", Arity = ArgumentArity.ZeroOrMore };
@@ -22,7 +23,7 @@ var command = new RootCommand("""
 command.SetAction(async (parsed, cancellationToken) =>
 {
     var request = new Request(parsed.GetValue(all), parsed.GetValue(feature), parsed.GetValue(names) ?? [], parsed.GetValue(filter));
-    var session = new Session(Checkout.Read(LabCheckout.Root), parsed.GetValue(format) == "json");
+    var session = new Session(checkout, parsed.GetValue(format) == "json");
     try
     {
         return parsed.GetValue(status)

@@ -5,6 +5,7 @@ using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster.Tests;
 
+[Trait("Feature", "virtual-networks")]
 public sealed class VirtualNetworksTests
 {
     private static readonly DateTimeOffset At = new(2026, 3, 1, 8, 0, 0, TimeSpan.Zero);

@@ -5,6 +5,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Cni.Tests;
 
 /// <summary>The files of the host whose texts the binary gives to the agent. A folder stands for the host's <c>/etc</c>.</summary>
+[Trait("Feature", "ovs-cni")]
 public sealed class HostFilesTests : IDisposable
 {
     private const string First = "kubernetes/cni/net.d/ovs.d/ovs.conf", Second = "cni/net.d/ovs.d/ovs.conf";

@@ -10,6 +10,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniServer;
 
 /// <summary>What a runtime may rely on once it has its answer.</summary>
+[Trait("Feature", "cni")]
 public sealed class CniListenerTests
 {
     [SkippableTheory]

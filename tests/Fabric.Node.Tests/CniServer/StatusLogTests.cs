@@ -4,6 +4,7 @@ using Fabric.Node.Agent;
 
 namespace Fabric.Node.Tests;
 
+[Trait("Feature", "cni")]
 public sealed class StatusLogTests
 {
     [Fact]

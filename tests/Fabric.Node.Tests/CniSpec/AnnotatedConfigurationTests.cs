@@ -6,6 +6,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>What a pod's annotations add to a configuration, and where they are overruled or refused.</summary>
+[Trait("Feature", "cni")]
 public sealed class AnnotatedConfigurationTests
 {
     private static readonly PodRef s_pod = new("demo", "a-1", "uid-1");

@@ -6,6 +6,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>The exact JSON of every error in the table.</summary>
+[Trait("Feature", "cni")]
 public sealed class CniErrorsTests
 {
     private static readonly CorrelationId Id = new("cni-7");

@@ -7,6 +7,7 @@ using FsCheck.Fluent;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>From a frame to a request or a precise error.</summary>
+[Trait("Feature", "cni")]
 public sealed class CniRequestTests
 {
     private static readonly CorrelationId Id = new("cni-1");

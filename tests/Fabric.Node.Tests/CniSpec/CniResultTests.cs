@@ -9,6 +9,7 @@ using FsCheck.Fluent;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>Results: one golden text per version, and what is written reads back.</summary>
+[Trait("Feature", "cni")]
 public sealed class CniResultTests
 {
     private static readonly CniResult Full = new(

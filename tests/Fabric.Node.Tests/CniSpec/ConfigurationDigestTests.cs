@@ -6,6 +6,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>What counts as the same configuration when an ADD is repeated.</summary>
+[Trait("Feature", "cni")]
 public sealed class ConfigurationDigestTests
 {
     private const string Base = """{"cniVersion":"1.0.0","name":"pods","type":"fabric-cni","mtu":1400,"ipam":{"type":"x","a":1,"b":[1,2]}}""";

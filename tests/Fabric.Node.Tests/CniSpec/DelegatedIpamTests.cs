@@ -6,6 +6,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>When the IPAM plugin runs, and what its end means.</summary>
+[Trait("Feature", "cni")]
 public sealed class DelegatedIpamTests
 {
     private static CniRequest Request(string command, string version = "1.1.0", string ipam = """{"type":"host-local"}""")

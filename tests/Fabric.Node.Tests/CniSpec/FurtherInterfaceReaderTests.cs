@@ -5,6 +5,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.CniSpec;
 
 /// <summary>The annotations of ovn4nfv's three generations, good and bad.</summary>
+[Trait("Feature", "cni")]
 public sealed class FurtherInterfaceReaderTests
 {
     private static readonly PodRef s_pod = new("demo", "a-1", "uid-1");

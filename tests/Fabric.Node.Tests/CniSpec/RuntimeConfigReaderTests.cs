@@ -5,6 +5,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Tests.CniSpec;
 
+[Trait("Feature", "cni")]
 public sealed class RuntimeConfigReaderTests
 {
     [Fact]

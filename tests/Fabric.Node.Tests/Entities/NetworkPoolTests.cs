@@ -5,6 +5,7 @@ using static Fabric.Entities.AddressPool;
 namespace Fabric.Node.Tests;
 
 /// <summary>A pool on a block of a virtual network's subnet.</summary>
+[Trait("Feature", "virtual-networks")]
 public sealed class NetworkPoolTests
 {
     private readonly EntitySpec<AddressPool.State> _pool = new(new AddressPool());

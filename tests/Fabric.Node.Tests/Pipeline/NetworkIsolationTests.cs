@@ -7,6 +7,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>A second network on the bridge, with the very addresses of the first.</summary>
+[Trait("Feature", "virtual-networks")]
 public sealed class NetworkIsolationTests
 {
     private static readonly NetworkParameters Blue = PipelineExample.Network with

@@ -16,6 +16,7 @@ namespace Fabric.Node.Tests.Pipeline;
 /// A node with a pod in each of the routed networks left (VNI 4096, port 12) and right (4097, port 13), and one in the isolated network alone (port 14).
 /// The peer has pods in left and in the routed network far (4098). A policy lets one pod of left and one of far reach TCP port 80 of the pod in right.
 /// </summary>
+[Trait("Feature", "virtual-networks")]
 public sealed class RouterFlowsTests
 {
     public static TheoryData<string, string> Packets => new()

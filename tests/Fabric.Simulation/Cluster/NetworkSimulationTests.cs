@@ -1,6 +1,7 @@
 namespace Fabric.Simulation;
 
 /// <summary>Virtual networks in a cluster that keeps failing.</summary>
+[Trait("Feature", "virtual-networks")]
 public sealed class NetworkSimulationTests
 {
     [Fact]

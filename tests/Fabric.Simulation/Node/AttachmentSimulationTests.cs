@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Simulation;
 
 /// <summary>Pods come and go while the agent is killed, the disk fails and the driver loses results.</summary>
+[Trait("Feature", "cni")]
 public sealed class AttachmentSimulationTests
 {
     [Fact]

@@ -5,8 +5,13 @@ namespace Fabric.TestRunner;
 /// <summary>A class with tests.</summary>
 /// <param name="Key">Its feature, its folder within the project and its name without the ending Tests: <c>Compatibility/Multus/MultusGuide</c>.</param>
 /// <param name="Files">Several if the class is partial.</param>
-/// <param name="IsSlow">Whether the whole class has the trait Tier=all.</param>
-internal sealed record TestClass(string FullName, string Key, IReadOnlyList<string> Files, bool IsSlow);
+/// <param name="Traits">Those of the whole class, each on a line of its own directly above it.</param>
+internal sealed record TestClass(string FullName, string Key, IReadOnlyList<string> Files, ILookup<string, string> Traits)
+{
+    public bool IsSlow => Traits["Tier"].Contains("all");
+
+    public IEnumerable<string> Features => Traits["Feature"];
+}
 
 /// <summary>The files of a checkout, and the projects and test classes that they declare. All paths are from the root.</summary>
 internal sealed partial class Checkout
@@ -69,11 +74,13 @@ internal sealed partial class Checkout
            let name = found.Groups["name"].Value
            let key = Path.Join(source.Folder, name)
            let fullName = $"{NamespaceDeclaration().Match(text).Groups["name"].Value}.{name}Tests"
-           group (file, isSlow: found.Groups["slow"].Success) by (fullName, key) into parts
-           select new TestClass(parts.Key.fullName, parts.Key.key, [.. parts.Select(part => part.file)], parts.Any(part => part.isSlow)),
+           let traits = found.Groups["trait"].Captures.Zip(found.Groups["value"].Captures, (trait, value) => (Name: trait.Value, value.Value))
+           group (file, traits) by (fullName, key) into parts
+           select new TestClass(parts.Key.fullName, parts.Key.key, [.. parts.Select(part => part.file)],
+               parts.SelectMany(part => part.traits).ToLookup(trait => trait.Name, trait => trait.Value)),
     ];
 
-    [GeneratedRegex("""^(?<slow>\[Trait\(.Tier., .all.\)\]\n)?public (sealed |partial )*class (?<name>\w+)Tests\b""", RegexOptions.Multiline)]
+    [GeneratedRegex("""^(\[Trait\(.(?<trait>\w+)., .(?<value>[\w-]+).\)\]\n)*public (sealed |partial )*class (?<name>\w+)Tests\b""", RegexOptions.Multiline)]
     private static partial Regex ClassDeclaration();
 
     [GeneratedRegex(@"""\.\./Features/\*/(?<name>\w+)/\*\*/")]

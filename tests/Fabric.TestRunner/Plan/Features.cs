@@ -5,23 +5,9 @@ internal static class Features
 {
     public static readonly TimeSpan Budget = TimeSpan.FromMinutes(5);
 
-    /// <summary>Each feature's patterns for <see cref="TestClass.Key"/>, in all projects.</summary>
-    public static IReadOnlyDictionary<string, string[]> Classes { get; } = new SortedDictionary<string, string[]>(StringComparer.Ordinal)
-    {
-        ["bgp"] = ["Bgp/*", "*RoutingSimulation"],
-        ["cni"] = ["Cni*", "*Delegat*", "Chained*", "PrevResult", "*Attachment*", "PodTraffic"],
-        ["domain-names"] = ["DomainNames/*"],
-        ["egress"] = ["Egress/*", "*/KubeProxyNftables"],
-        ["encryption"] = ["Encryption/*"],
-        ["flannel"] = ["*Flannel*"],
-        ["flow-records"] = ["FlowRecords/*", "Traffic/*"],
-        ["load-balancer"] = ["VirtualIps/*"],
-        ["ovs-cni"] = ["*OvsCni/*", "*/Multus/*"],
-        ["policies"] = ["*Polic*"],
-        ["routing"] = ["Routing/*"],
-        ["services"] = ["*Service*"],
-        ["virtual-networks"] = ["*VirtualNetwork*", "*NetworkIsolation", "*NetworkPool", "*NetworkSimulation", "*RouterFlows", "Network"],
-    };
+    /// <summary>The values of the trait Feature in all projects.</summary>
+    public static IReadOnlyList<string> Names(Checkout checkout) =>
+        [.. checkout.TestProjects.SelectMany(checkout.ClassesOf).SelectMany(found => found.Features).Distinct().Order(StringComparer.Ordinal)];
 
     /// <summary>One part for each project and datapath. A guest has one processor, so each end-to-end class gets its own.</summary>
     public static IReadOnlyList<Part> Of(Checkout checkout, string feature) =>
@@ -29,7 +15,7 @@ internal static class Features
         .. from job in Shards.Of(checkout).SelectMany(shard => shard.Jobs).OfType<TestJob>()
            where job is { Kernel: not Kernel.Debian, Release: null } && !job.Needs.HasFlag(Needs.Images)
            from selected in checkout.ClassesOf(job.Project)
-           where job.Classes.Contains(selected) && ClassSelection.Of(Classes[feature]).Contains(selected)
+           where job.Classes.Contains(selected) && selected.Features.Contains(feature)
            let name = job.Kernel == Kernel.Host ? job.ProjectName
                : job.Project == Jobs.EndToEnd ? $"{Path.GetFileName(selected.Key)}Tests-kernel" : $"{job.ProjectName}-kernel"
            group selected.Key by (name, job with { Classes = ClassSelection.All, Needs = job.Needs & Needs.Programs }) into keys

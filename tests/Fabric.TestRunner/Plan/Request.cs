@@ -15,8 +15,8 @@ internal sealed record Request(bool IsFull, string? Feature, IReadOnlyList<strin
     {
         if (Feature is not null && IsFull)
             throw new ArgumentException("a feature's tests run with make test, not with make test-all");
-        if (Feature is not null && !Features.Classes.ContainsKey(Feature))
-            throw new ArgumentException($"there is no feature '{Feature}', but {string.Join(", ", Features.Classes.Keys)}");
+        if (Feature is not null && !Features.Names(checkout).Contains(Feature))
+            throw new ArgumentException($"there is no feature '{Feature}', but {string.Join(", ", Features.Names(checkout))}");
         var parts = IsFull ? shards : Feature is null ? QuickTier.Of(checkout, Names) : Features.Of(checkout, Feature);
         string[] known = [.. parts.Select(part => part.Name).Union(parts.SelectMany(part => part.Jobs).Select(job => job.ProjectName))];
         if (Names.Except(known).FirstOrDefault() is { } unknown)

@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Ui.Tests.Policies;
 
+[Trait("Feature", "policies")]
 public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
 {
     private const string Policy =

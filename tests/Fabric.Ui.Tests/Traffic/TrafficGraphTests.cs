@@ -5,6 +5,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Ui.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class TrafficGraphTests
 {
     [Fact]

@@ -2,6 +2,7 @@ using static Fabric.Cli.Tests.ConvertTests;
 
 namespace Fabric.Cli.Tests;
 
+[Trait("Feature", "bgp")]
 public sealed class BgpConversionTests
 {
     [Fact]

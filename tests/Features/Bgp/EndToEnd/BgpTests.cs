@@ -8,6 +8,7 @@ using static Fabric.EndToEnd.RackLab;
 namespace Fabric.EndToEnd;
 
 /// <summary>From the objects to the routers' tables, and to the packets of a client behind them.</summary>
+[Trait("Feature", "bgp")]
 public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
 {
     private static readonly bool[] s_families = [false, true];

@@ -1,6 +1,7 @@
 namespace Fabric.Node.Tests.Bgp;
 
 /// <summary>No text of a user reaches FRR's configuration unless it has the form of its field.</summary>
+[Trait("Feature", "bgp")]
 public sealed class BgpObjectTests
 {
     private const string Valid = "address: 10.0.0.1, localASN: 1";

@@ -5,6 +5,7 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Node.Tests.Bgp;
 
+[Trait("Feature", "bgp")]
 public sealed class BgpPlannerTests
 {
     private const string Tor = "address: 10.90.0.254, peerASN: 64512, localASN: 65001";

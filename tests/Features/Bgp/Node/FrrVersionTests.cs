@@ -2,6 +2,7 @@ using Fabric.Bgp.Agent;
 
 namespace Fabric.Node.Tests.Bgp;
 
+[Trait("Feature", "bgp")]
 public sealed class FrrVersionTests
 {
     [Theory]

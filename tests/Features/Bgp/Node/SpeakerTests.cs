@@ -7,6 +7,7 @@ using Fabric.Linux;
 namespace Fabric.Node.Tests.Bgp;
 
 /// <summary>What a router gets from a node's speaker. The router is BIRD, at the other end of one link.</summary>
+[Trait("Feature", "bgp")]
 public sealed class SpeakerTests : IDisposable
 {
     private const string Pods4 = "10.244.1.0/24", Pods6 = "fd00:244:0:1::/64", Link = "fabt-link";

@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 public sealed class LinenLab() : EndToEndLab(3, ("lease-duration", "5s"), ("quarantine", "0s"));
 
 /// <summary>Lists of the plugins "bridge" and "linen", as their users have them, with Fabric's binary in Linen's place.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class LinenTests(LinenLab lab) : IClassFixture<LinenLab>
 {
     private const string Bridge = "br0";

@@ -41,6 +41,7 @@ public sealed class VSwitchConfigMapLab() : ChangingOverLab(("cluster-cidr", "")
     }
 }
 
+[Trait("Feature", "compatibility")]
 [Trait("Tier", "all")]
 public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixture<VSwitchConfigMapLab>
 {
@@ -75,6 +76,7 @@ public sealed class VSwitchConfigMapTests(VSwitchConfigMapLab lab) : IClassFixtu
     });
 }
 
+[Trait("Feature", "compatibility")]
 public sealed class VSwitchTests(VSwitchLab lab) : IClassFixture<VSwitchLab>
 {
     [SkippableFact]

@@ -5,6 +5,8 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Tests.Compatibility;
 
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "flannel")]
 public sealed class FlannelNodeTests
 {
     private static readonly ImmutableArray<Cidr> s_cluster = [Cidr.Parse("10.244.0.0/16"), Cidr.Parse("fd00:244::/48")];

@@ -7,6 +7,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.Compatibility;
 
 /// <summary>Configurations of the plugin Linen, with the result of the plugin "bridge" before it.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class LinenConfigurationTests
 {
     private const string Previous = """

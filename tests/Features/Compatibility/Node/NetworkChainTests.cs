@@ -7,6 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Node.Tests.Compatibility;
 
 /// <summary>What NetworkChaining objects mean for the pods that they lead through.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class NetworkChainTests
 {
     private const string Demo = "app=slb,dync-net1,app=ngfw,dync-net2,app=sdwan";

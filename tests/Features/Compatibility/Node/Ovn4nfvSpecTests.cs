@@ -7,6 +7,7 @@ using Fabric.Kubernetes;
 namespace Fabric.Node.Tests.Compatibility;
 
 /// <summary>What ovn4nfv's objects ask for, as virtual networks.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class Ovn4nfvSpecTests
 {
     private static readonly Ovn4nfvSubnet s_subnet = new("172.16.33.0/24", "172.16.33.1/24");

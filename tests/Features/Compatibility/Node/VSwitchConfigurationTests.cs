@@ -6,6 +6,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Tests.Compatibility;
 
+[Trait("Feature", "compatibility")]
 public sealed class VSwitchConfigurationTests
 {
     [Theory]

@@ -7,6 +7,7 @@ using Fabric.Node.Tests.Kubernetes;
 namespace Fabric.Node.Tests.Compatibility;
 
 /// <summary>Where k-vswitch's settings are found, and what a start without the API has of them.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class VSwitchSettingsReaderTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t-vswitch-");

@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Node.Tests.Compatibility;
 
 /// <summary>How k-vswitch's settings and the agent's options go together.</summary>
+[Trait("Feature", "compatibility")]
 public sealed class VSwitchSettingsTests
 {
     private static readonly VSwitchSettings Map = Of("ConfigMap kube-system/k-vswitch", false, "100.96.0.0/11", "100.64.0.0/13", "gre");

@@ -12,6 +12,7 @@ public sealed class DomainLabFixture : ICollectionFixture<DomainLab>;
 /// <summary>Which DNS answers allow which connections, with real resolvers and clients.</summary>
 [Trait("Tier", "all")]
 [Collection(nameof(DomainLab))]
+[Trait("Feature", "domain-names")]
 public sealed class DomainAnswerTests(DomainLab lab)
 {
     private static readonly bool[] s_families = [false, true];

@@ -10,6 +10,7 @@ namespace Fabric.EndToEnd;
 /// <summary>How long answers count, what restarts keep, and what the history says of both.</summary>
 [Trait("Tier", "all")]
 [Collection(nameof(DomainLab))]
+[Trait("Feature", "domain-names")]
 public sealed class DomainLifetimeTests(DomainLab lab)
 {
     private static readonly bool[] s_families = [false, true];

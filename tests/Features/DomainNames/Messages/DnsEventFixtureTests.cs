@@ -7,6 +7,7 @@ using Fabric.Policy;
 namespace Fabric.Messages.Tests;
 
 /// <summary>The same promise as <see cref="NodeEventFixtureTests"/> for the journal of DNS answers, and for rules with domain names.</summary>
+[Trait("Feature", "domain-names")]
 public sealed class DnsEventFixtureTests
 {
     private static readonly DateTimeOffset s_at = new(2026, 5, 4, 3, 2, 1, TimeSpan.Zero);

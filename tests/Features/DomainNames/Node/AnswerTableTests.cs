@@ -7,6 +7,7 @@ using Fabric.Policy;
 namespace Fabric.Node.Tests.DomainNames;
 
 /// <summary>One pod's answers: expiry, limits, and what reaches the journal. A rule allows <c>*.allowed.test</c>.</summary>
+[Trait("Feature", "domain-names")]
 public sealed class AnswerTableTests
 {
     private static readonly DateTimeOffset s_start = DateTimeOffset.UnixEpoch;

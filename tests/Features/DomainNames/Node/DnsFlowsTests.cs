@@ -6,6 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Node.Tests.DomainNames;
 
+[Trait("Feature", "domain-names")]
 public sealed class DnsFlowsTests
 {
     private static readonly WatchedPod s_pod = new(AttachmentId.Parse("web/eth0"), "shop/web", 11, 1450, [IpAddress.Parse("10.244.1.11")], IsHeld: true);

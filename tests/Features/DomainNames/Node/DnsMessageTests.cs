@@ -5,6 +5,7 @@ using Fabric.Lab;
 namespace Fabric.Node.Tests.DomainNames;
 
 /// <summary>From frames to the addresses of a question.</summary>
+[Trait("Feature", "domain-names")]
 public sealed class DnsMessageTests
 {
     private static readonly IPAddress s_first = IPAddress.Parse("192.0.2.1"), s_second = IPAddress.Parse("2001:db8::2");

@@ -14,6 +14,7 @@ using Fabric.Policy;
 namespace Fabric.Simulation;
 
 /// <summary>Two pods resolve names while their agent is killed between answers, flows and journal, is stopped, and hangs, and while its disk fails.</summary>
+[Trait("Feature", "domain-names")]
 public sealed class DnsSimulationTests
 {
     [Fact]

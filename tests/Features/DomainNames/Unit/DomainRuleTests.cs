@@ -6,6 +6,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>How policies name domains, as NPEP-133 and docs/decisions/0040 define it.</summary>
+[Trait("Feature", "domain-names")]
 public sealed class DomainRuleTests
 {
     private const string Isolation = """{"podSelector": {}, "policyTypes": ["Egress"]}""";

@@ -5,6 +5,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>What becomes of EgressAddress objects, on an API with the API server's own rules.</summary>
+[Trait("Feature", "egress")]
 public sealed class EgressAddressTests
 {
     private static readonly TimeSpan While = TimeSpan.FromMinutes(1);

@@ -7,6 +7,7 @@ using static Fabric.Egress.Agent.Egresses;
 
 namespace Fabric.Cluster.Tests;
 
+[Trait("Feature", "egress")]
 public sealed class EgressesTests
 {
     private static readonly DateTimeOffset At = new(2026, 3, 1, 8, 0, 0, TimeSpan.Zero);

@@ -9,12 +9,15 @@ public sealed class GeneveEgressLab() : OutsideServerLab("geneve");
 
 public sealed class GreEgressLab() : OutsideServerLab("gre");
 
+[Trait("Feature", "egress")]
 [Trait("Tier", "all")]
 public sealed class VxlanEgressAgentTests(VxlanEgressLab lab) : EgressAgentTests(lab), IClassFixture<VxlanEgressLab>;
 
+[Trait("Feature", "egress")]
 [Trait("Tier", "all")]
 public sealed class GeneveEgressAgentTests(GeneveEgressLab lab) : EgressAgentTests(lab), IClassFixture<GeneveEgressLab>;
 
+[Trait("Feature", "egress")]
 [Trait("Tier", "all")]
 public sealed class GreEgressAgentTests(GreEgressLab lab) : EgressAgentTests(lab), IClassFixture<GreEgressLab>;
 

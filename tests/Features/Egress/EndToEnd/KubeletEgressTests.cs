@@ -4,6 +4,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>The guide's example on a cluster with real kubelets, where the agents have only the rights of the shipped manifest.</summary>
 [Collection(KubeletLab.Users)]
+[Trait("Feature", "egress")]
 [Trait("Tier", "all")]
 public sealed class KubeletEgressTests(GuideLab lab) : IClassFixture<GuideLab>
 {

@@ -4,6 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.History.Tests;
 
+[Trait("Feature", "egress")]
 public sealed class EgressHistoryTests
 {
     private readonly Dictionary<WrittenNode, long> _changes = [];

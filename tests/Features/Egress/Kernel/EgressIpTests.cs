@@ -2,6 +2,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Egress IPs, on a node with Fabric's own proxy and on one with kube-proxy.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "egress")]
 public sealed class EgressIpTests(KernelLab lab)
 {
     [SkippableFact]

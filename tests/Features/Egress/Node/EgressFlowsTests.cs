@@ -18,6 +18,7 @@ namespace Fabric.Node.Tests.Pipeline;
 /// Node 1 with pods whose egress object has its address at the peer (port 11), here (12) and nowhere (13), one that no object selects (14), and one of
 /// which that is not known (15).
 /// </summary>
+[Trait("Feature", "egress")]
 public sealed class EgressFlowsTests
 {
     private const string Outside = "198.51.100.1";

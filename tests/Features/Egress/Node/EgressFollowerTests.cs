@@ -4,6 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Node.Tests.Egress;
 
 /// <summary>What the journal says of how this node's pods leave the cluster, whatever becomes of objects, labels and the agent.</summary>
+[Trait("Feature", "egress")]
 public sealed class EgressFollowerTests
 {
     [Fact]

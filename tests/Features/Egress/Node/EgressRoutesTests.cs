@@ -7,6 +7,7 @@ using static Fabric.Node.Tests.SeveralInterfacesTests;
 namespace Fabric.Node.Tests.Egress;
 
 /// <summary>Egress IPs in the real kernel, on a machine that has a second interface.</summary>
+[Trait("Feature", "egress")]
 public sealed class EgressRoutesTests
 {
     [SkippableTheory]

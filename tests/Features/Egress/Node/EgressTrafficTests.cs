@@ -11,6 +11,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Pods leave the cluster under an address that one node has, and everything else stays as it is.</summary>
+[Trait("Feature", "egress")]
 public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>, IAsyncLifetime
 {
     private readonly Egresses _egresses = new(lab);

@@ -4,6 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Simulation;
 
 /// <summary>An EgressAddress whose selector changes.</summary>
+[Trait("Feature", "egress")]
 public sealed class EgressSimulationTests
 {
     [Fact]

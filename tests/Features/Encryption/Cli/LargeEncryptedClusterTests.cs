@@ -5,6 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class LargeEncryptedClusterTests : LargeCluster
 {
     [Fact]

@@ -6,6 +6,7 @@ using static Fabric.Encryption.Agent.ClusterKeys.Command;
 
 namespace Fabric.Cluster.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class ClusterKeysTests
 {
     private static readonly NodeName s_a = new("node-a"), s_b = new("node-b");

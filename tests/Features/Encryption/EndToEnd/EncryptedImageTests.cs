@@ -15,6 +15,7 @@ public sealed class EncryptedImageLab : EndToEndLab
 }
 
 /// <summary>Encryption by the image's agent, which has no more privileges than k8s/fabric.yaml gives it.</summary>
+[Trait("Feature", "encryption")]
 [Trait("Tier", "all")]
 public sealed class EncryptedImageTests(EncryptedImageLab lab) : IClassFixture<EncryptedImageLab>
 {

@@ -5,6 +5,7 @@ using static Fabric.EndToEnd.EncryptedNodes;
 namespace Fabric.EndToEnd;
 
 /// <summary>The other overlays and the other IP family, on nodes with a second NIC and strict reverse path filtering.</summary>
+[Trait("Feature", "encryption")]
 [Trait("Tier", "all")]
 public sealed class EncryptedOverlayTests
 {

@@ -12,6 +12,7 @@ public sealed class StrictEncryptionLab() : RackLab([("encryption", "wireguard")
 }
 
 /// <summary>A dual-stack cluster in strict mode, while its parts fail and a node joins, reboots and is removed.</summary>
+[Trait("Feature", "encryption")]
 [Trait("Tier", "all")]
 public sealed class EncryptionFaultTests(StrictEncryptionLab lab) : IClassFixture<StrictEncryptionLab>
 {

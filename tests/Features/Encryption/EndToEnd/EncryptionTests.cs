@@ -17,6 +17,7 @@ public sealed class EncryptionLab() : RackLab([("routing-mode", "hybrid"), .. Op
 }
 
 /// <summary>A running dual-stack cluster with direct routing is encrypted, rotates its keys, and returns to plaintext.</summary>
+[Trait("Feature", "encryption")]
 [Trait("Tier", "all")]
 public sealed class EncryptionTests(EncryptionLab lab) : IClassFixture<EncryptionLab>
 {

@@ -5,6 +5,7 @@ using Fabric.Linux;
 
 namespace Fabric.EndToEnd;
 
+[Trait("Feature", "encryption")]
 public sealed class MissingModuleTests
 {
     [SkippableFact]

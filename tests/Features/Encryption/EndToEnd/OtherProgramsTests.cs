@@ -10,6 +10,7 @@ public sealed class OtherProgramsLab() : EndToEndLab(2, [("lease-duration", "60s
 }
 
 /// <summary>Encryption while other programs change the host's routing and firewall, and while a copy of a node starts.</summary>
+[Trait("Feature", "encryption")]
 [Trait("Tier", "all")]
 public sealed class OtherProgramsTests(OtherProgramsLab lab) : IClassFixture<OtherProgramsLab>
 {

@@ -6,6 +6,7 @@ using Fabric.Routing;
 namespace Fabric.History.Tests;
 
 /// <summary>Two nodes have tunnels to each other from second 10 on. The report covers the seconds 0 to 100.</summary>
+[Trait("Feature", "encryption")]
 public sealed class EncryptionReportTests : IAsyncLifetime
 {
     private static readonly DateTimeOffset s_start = new(2026, 5, 4, 3, 0, 0, TimeSpan.Zero);

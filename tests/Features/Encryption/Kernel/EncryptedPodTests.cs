@@ -3,6 +3,7 @@ using Fabric.Encryption;
 namespace Fabric.Kernel;
 
 /// <summary>The one end-to-end test of encryption that is short enough for Debian's kernel in the emulator.</summary>
+[Trait("Feature", "encryption")]
 public sealed class EncryptedPodTests(EncryptedPodTests.StrictLab lab) : IClassFixture<EncryptedPodTests.StrictLab>
 {
     [SkippableFact]

@@ -5,6 +5,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Firewalls that let plain tunnels and WireGuard's handshakes pass, but not the tunnels inside WireGuard.</summary>
 [Collection(nameof(WireGuardContract))]
+[Trait("Feature", "encryption")]
 public sealed class HostFirewallTests
 {
     [Theory]

@@ -10,6 +10,7 @@ namespace Fabric.Kernel;
 
 [Collection(nameof(WireGuardContract))]
 [Trait("Debian", "quick")]
+[Trait("Feature", "encryption")]
 public sealed class WireGuardOverIpv6Tests : WireGuardContract
 {
     protected override async Task RunOnBenchAsync(Func<WireGuardBench, Task> test, string name)
@@ -21,6 +22,7 @@ public sealed class WireGuardOverIpv6Tests : WireGuardContract
 
 /// <summary>The kernel's WireGuard as Fabric configures it, compared with <c>wg</c>.</summary>
 [Collection(nameof(WireGuardContract))]
+[Trait("Feature", "encryption")]
 public sealed class WireGuardTests : WireGuardContract
 {
     [Fact]

@@ -6,6 +6,7 @@ using static Fabric.Node.Tests.NodeOptionsTests;
 
 namespace Fabric.Node.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class EncryptionOptionsTests
 {
     [Fact]

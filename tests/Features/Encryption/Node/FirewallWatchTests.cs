@@ -3,6 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Node.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class FirewallWatchTests
 {
     private static readonly FirewallPath s_path = new(FirewallStage.Input, "fabric-wg3", IsV6: false);

@@ -5,6 +5,7 @@ using Fabric.TestSetup;
 
 namespace Fabric.Node.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class KernelChecksTests : IDisposable
 {
     private readonly DirectoryInfo _host = Directory.CreateTempSubdirectory("fab-t");

@@ -3,6 +3,7 @@ using Fabric.Encryption.Agent;
 
 namespace Fabric.Node.Tests;
 
+[Trait("Feature", "encryption")]
 public sealed class KeyFileTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("fab-t").FullName;

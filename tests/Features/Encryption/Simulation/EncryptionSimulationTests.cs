@@ -6,6 +6,7 @@ using Fabric.Routing;
 
 namespace Fabric.Simulation;
 
+[Trait("Feature", "encryption")]
 public sealed class EncryptionSimulationTests
 {
     private static readonly EncryptionMode[] s_modes = Enum.GetValues<EncryptionMode>();

@@ -5,6 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Simulation;
 
+[Trait("Feature", "encryption")]
 public sealed class SimulatedWireGuardTests : WireGuardContract
 {
     protected override Task RunOnBenchAsync(Func<WireGuardBench, Task> test, string name)

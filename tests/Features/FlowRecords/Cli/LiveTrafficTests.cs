@@ -3,6 +3,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Cli.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class LiveTrafficTests
 {
     [Fact]

@@ -5,6 +5,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 namespace Fabric.Cli.Tests.Traffic;
 
 /// <summary><c>observe --journal</c>, without an agent.</summary>
+[Trait("Feature", "flow-records")]
 public sealed class OfflineTrafficTests
 {
     [Fact]

@@ -7,6 +7,8 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Cli.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
+[Trait("Feature", "policies")]
 public sealed class PolicySuggestionTests
 {
     [Fact]

@@ -8,6 +8,7 @@ using Fabric.Policy;
 namespace Fabric.Cli.Tests.Traffic;
 
 /// <summary><c>observe --why</c> and <c>why</c> must agree with the verdicts that flow records have.</summary>
+[Trait("Feature", "flow-records")]
 public sealed class RecordedVerdictTests
 {
     private static readonly IpAddress s_external = IpAddress.Parse("192.0.2.10");

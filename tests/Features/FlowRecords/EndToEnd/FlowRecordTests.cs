@@ -11,6 +11,7 @@ using Fabric.Policy;
 namespace Fabric.EndToEnd;
 
 /// <summary>Flow records, and the commands that read them, with real agents and a real API server.</summary>
+[Trait("Feature", "flow-records")]
 [Trait("Tier", "all")]
 public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<FlowRecordTests.Lab>
 {
@@ -218,6 +219,7 @@ public sealed class FlowRecordTests(FlowRecordTests.Lab lab) : IClassFixture<Flo
 }
 
 /// <summary>Flow records without Kubernetes and without policies, where the host translates Services.</summary>
+[Trait("Feature", "flow-records")]
 public sealed class FlowRecordHostTests(NftablesServiceLab lab) : IClassFixture<NftablesServiceLab>
 {
     [SkippableTheory]

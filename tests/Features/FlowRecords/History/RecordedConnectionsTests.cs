@@ -9,6 +9,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 namespace Fabric.History.Tests.Traffic;
 
 /// <summary>What is read from a file of flow records besides queries: the connections of policy tests, and copies.</summary>
+[Trait("Feature", "flow-records")]
 public sealed class RecordedConnectionsTests : IDisposable
 {
     private static readonly RecordedPod s_web = new("shop", "web-1", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web").Add("owner", "zqxmark"),

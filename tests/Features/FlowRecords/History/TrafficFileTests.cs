@@ -5,6 +5,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.History.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class TrafficFileTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");

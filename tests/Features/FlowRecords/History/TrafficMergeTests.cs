@@ -5,6 +5,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.History.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class TrafficMergeTests
 {
     [Fact]

@@ -5,6 +5,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Flow records from the kernel's conntrack events and counters.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "flow-records")]
 public sealed class FlowRecordTests(KernelLab lab)
 {
     [SkippableTheory]

@@ -14,6 +14,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Node.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class ConnectionCountTests
 {
     private readonly FakeTimeProvider _time = new(Noon);

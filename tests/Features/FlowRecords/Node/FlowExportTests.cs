@@ -12,6 +12,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Node.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class FlowExportTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");

@@ -11,6 +11,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Node.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class FlowNameTests
 {
     [Fact]

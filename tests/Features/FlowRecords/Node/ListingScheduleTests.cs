@@ -2,6 +2,7 @@ using Fabric.FlowRecords.Agent;
 
 namespace Fabric.Node.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class ListingScheduleTests
 {
     [Theory]

@@ -10,6 +10,7 @@ using static Fabric.History.Tests.Traffic.Flows;
 
 namespace Fabric.Node.Tests.Traffic;
 
+[Trait("Feature", "flow-records")]
 public sealed class OtlpSinkTests : IDisposable
 {
     private readonly FakeTimeProvider _time = new();

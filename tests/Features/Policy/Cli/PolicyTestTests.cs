@@ -5,6 +5,7 @@ using Fabric.Policy;
 namespace Fabric.Cli.Tests;
 
 /// <summary><c>fabric policy test</c>: what it takes, what it refuses and how it shows what the agent found.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyTestTests : IDisposable
 {
     private const string Policy = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {podSelector: {matchLabels: {app: db}}}\n";

@@ -5,6 +5,7 @@ using Fabric.Policy;
 namespace Fabric.Cli.Tests;
 
 /// <summary>What operators see of policies; a journal and no agent.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyTests : IAsyncLifetime
 {
     private readonly WrittenClock _clock = new();

@@ -4,6 +4,7 @@ using static Fabric.EndToEnd.PolicyWords;
 namespace Fabric.EndToEnd;
 
 /// <summary>Policies and real packets: nine pods on three nodes, TCP and UDP, IPv4 and IPv6.</summary>
+[Trait("Feature", "policies")]
 public sealed class NetworkPolicyTests(PolicyMatrixLab lab) : IClassFixture<PolicyMatrixLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);

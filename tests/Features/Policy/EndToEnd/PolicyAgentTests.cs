@@ -114,6 +114,7 @@ public sealed class PolicyLab() : KubernetesLab(2, isStore: false,
 }
 
 /// <summary>Policies of a Kubernetes API, followed by real agents on two nodes.</summary>
+[Trait("Feature", "policies")]
 [Trait("Tier", "all")]
 public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<PolicyLab>
 {

@@ -4,6 +4,7 @@ using Fabric.Policy;
 namespace Fabric.History.Tests;
 
 /// <summary>What the rules say of a connection, whatever the flows do.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyEvaluatorTests
 {
     private static readonly PolicyState s_state = PolicyState.Empty.Apply(1, SamplePolicies.All);

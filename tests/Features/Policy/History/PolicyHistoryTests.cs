@@ -5,6 +5,7 @@ using Fabric.Policy;
 namespace Fabric.History.Tests;
 
 /// <summary>Policies in a journal: what they did to packets, since when, and because of what.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyHistoryTests : IAsyncLifetime
 {
     private static readonly CancellationToken s_none = CancellationToken.None;

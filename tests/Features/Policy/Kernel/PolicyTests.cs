@@ -2,6 +2,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Network policies, whose connections are in the conntrack table that the host shares.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "policies")]
 public sealed class PolicyTests(KernelLab lab)
 {
     private const int Port = KernelLab.Port;

@@ -11,6 +11,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>What the log says of packets that policies drop.</summary>
+[Trait("Feature", "policies")]
 public sealed class DropLogTests
 {
     private const string Reason = "no rule of NetworkPolicy default/db allows it";

@@ -11,6 +11,7 @@ using ObjectKey = Fabric.Kubernetes.ObjectKey;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>How the successor of a large cluster's leader gets all pods.</summary>
+[Trait("Feature", "policies")]
 public sealed class PodIndexHandoverTests
 {
     private static readonly PeerSelector Web = PeerSelector.Parse("pods app=web in namespace default");

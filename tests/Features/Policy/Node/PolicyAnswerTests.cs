@@ -8,6 +8,7 @@ using Fabric.Policy;
 namespace Fabric.Node.Tests;
 
 /// <summary>What the admin socket says of policies, now and at an earlier moment.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyAnswerTests
 {
     private static readonly PolicyRule Rule = new(7, new PolicyRef("NetworkPolicy", "default", "web"), "ingress[0]", PolicyDirection.Ingress,

@@ -6,6 +6,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.Node.Tests.Policies;
 
+[Trait("Feature", "policies")]
 public sealed class PolicyChangePartsTests
 {
     private static readonly PolicyRef Db = new("NetworkPolicy", "default", "db");

@@ -10,6 +10,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>A cluster with a web server, a job and a database, which all connections in these tests go to.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyDryRunTests : IAsyncLifetime
 {
     private const string Allowance = """

@@ -6,6 +6,7 @@ using Fabric.KubernetesApi;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>What people are told of policies and of the agent's part in them.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyFaultsTests
 {
     private const string Definitions = """

@@ -7,6 +7,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>What the journal says of this node's pods, whatever becomes of policies, labels, the API and the agent.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyFollowerTests
 {
     private const string Web = "{podSelector: {matchLabels: {app: web}}}";

@@ -9,6 +9,7 @@ using Fabric.TestSetup;
 namespace Fabric.Node.Tests;
 
 /// <summary>The plan of policies follows changes, and touches little for a small one.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyPlanTests
 {
     [Theory]

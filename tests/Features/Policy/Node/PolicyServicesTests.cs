@@ -4,6 +4,8 @@ using Fabric.Policy;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>What a node knows of Services, to judge what its pods send there.</summary>
+[Trait("Feature", "policies")]
+[Trait("Feature", "services")]
 public sealed class PolicyServicesTests
 {
     private const string ApiServer = "10.96.0.1/32 tcp/443";

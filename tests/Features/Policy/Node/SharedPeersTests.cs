@@ -7,6 +7,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.Node.Tests.Policies;
 
 /// <summary>Agents that let one of them watch all pods.</summary>
+[Trait("Feature", "policies")]
 public sealed class SharedPeersTests
 {
     private static readonly PeerSelector Web = PeerSelector.Parse("pods app=web in namespace default");

@@ -1,6 +1,7 @@
 namespace Fabric.Simulation;
 
 /// <summary>A NetworkPolicy that admits only web pods to db pods, checked by packets through the flow tables.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicySimulationTests
 {
     [Fact]

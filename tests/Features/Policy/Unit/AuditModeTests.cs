@@ -4,6 +4,7 @@ using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;
 
+[Trait("Feature", "policies")]
 public sealed class AuditModeTests
 {
     private const string Web = "shop/web", Db = "shop/db", Cron = "shop/cron";

@@ -5,6 +5,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What policy.networking.k8s.io/v1alpha2 says of ClusterNetworkPolicy, point by point.</summary>
+[Trait("Feature", "policies")]
 public sealed class ClusterNetworkPolicyTests
 {
     private const string Web = "shop/web";

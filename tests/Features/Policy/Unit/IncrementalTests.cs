@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Tests;
 
 /// <summary>However a node came to its objects, its state is the same.</summary>
+[Trait("Feature", "policies")]
 public sealed class IncrementalTests
 {
     private readonly RandomObjects _random = new(new Random(4711));

@@ -3,6 +3,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What k-vswitch gets wrong about NetworkPolicies, and Fabric's users must not meet again.</summary>
+[Trait("Feature", "policies")]
 public sealed class KVswitchDefectTests
 {
     private const string Web = "shop/web";

@@ -6,6 +6,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What a MultiNetworkPolicy has beyond a NetworkPolicy: it is about the interfaces of some network attachments.</summary>
+[Trait("Feature", "policies")]
 public sealed class MultiNetworkPolicyTests
 {
     private const string Web = "shop/web";

@@ -4,6 +4,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What networking.k8s.io/v1 says of NetworkPolicy, point by point.</summary>
+[Trait("Feature", "policies")]
 public sealed class NetworkPolicyTests
 {
     private const string Web = "shop/web";

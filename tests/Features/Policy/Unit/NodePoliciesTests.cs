@@ -3,6 +3,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What a node journals of policies, and what it leaves as it is.</summary>
+[Trait("Feature", "policies")]
 public sealed class NodePoliciesTests
 {
     private const string FromWeb = """{"ingress": [{"from": [{"podSelector": {"matchLabels": {"app": "web"}}}]}, {"ports": [{"port": 80}]}]}""";

@@ -5,6 +5,7 @@ using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;
 
+[Trait("Feature", "policies")]
 public sealed class PeerIndexTests
 {
     private static readonly PeerSelector Web = PeerSelector.Parse("pods app=web in namespace shop");

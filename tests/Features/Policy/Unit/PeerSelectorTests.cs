@@ -2,6 +2,7 @@ using static Fabric.Policy.Tests.TestCluster;
 
 namespace Fabric.Policy.Tests;
 
+[Trait("Feature", "policies")]
 public sealed class PeerSelectorTests
 {
     [Theory]

@@ -3,6 +3,7 @@ using System.Text.Json;
 namespace Fabric.Policy.Tests;
 
 /// <summary>What people write is checked as the API server would, and each mistake is named.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyManifestTests
 {
     private const string Valid = """

@@ -4,6 +4,7 @@ using Fabric.Kubernetes;
 namespace Fabric.Policy.Tests;
 
 /// <summary>The objects as the API server sends them.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyObjectTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using static Fabric.Policy.Tests.TestCluster;
 namespace Fabric.Policy.Tests;
 
 /// <summary>A wrong field is named with its value, and takes nothing with it but what nobody can know without it.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyProblemTests
 {
     [Theory]

@@ -4,6 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Tests;
 
+[Trait("Feature", "policies")]
 public sealed class PolicyStateTests
 {
     private static readonly PolicyRef Db = new("NetworkPolicy", "default", "db");

@@ -18,6 +18,7 @@ public sealed class HybridRackLab() : RackLab(("routing-mode", "hybrid"))
 }
 
 /// <summary>The other features, where the first node reaches the second directly and the third through a tunnel.</summary>
+[Trait("Feature", "routing")]
 [Trait("Tier", "all")]
 public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<HybridRackLab>
 {

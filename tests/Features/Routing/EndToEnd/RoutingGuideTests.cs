@@ -4,6 +4,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>The commands of the guides to routing and BGP, with real kubelets, the chart and the images.</summary>
 [Collection(KubeletLab.Users)]
+[Trait("Feature", "routing")]
 [Trait("Tier", "all")]
 public sealed class RoutingGuideTests(RoutingGuideLab lab) : IClassFixture<RoutingGuideLab>
 {

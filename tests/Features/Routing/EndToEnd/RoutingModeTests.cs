@@ -8,6 +8,7 @@ namespace Fabric.EndToEnd;
 public sealed class TunnelRackLab : RackLab;
 
 /// <summary>A running cluster goes through all routing modes and back.</summary>
+[Trait("Feature", "routing")]
 [Trait("Tier", "all")]
 public sealed class RoutingModeTests(TunnelRackLab lab) : IClassFixture<TunnelRackLab>
 {

@@ -4,6 +4,7 @@ using Fabric.Routing.Agent;
 
 namespace Fabric.Node.Tests.Routing;
 
+[Trait("Feature", "routing")]
 public sealed class DirectFlowsTests
 {
     [Fact]

@@ -3,6 +3,8 @@ using Fabric.Routing;
 
 namespace Fabric.Simulation;
 
+[Trait("Feature", "bgp")]
+[Trait("Feature", "routing")]
 public sealed class RoutingSimulationTests
 {
     private static readonly RoutingMode[] s_modes = Enum.GetValues<RoutingMode>();

@@ -9,6 +9,7 @@ using Fabric.Services;
 namespace Fabric.Cli.Tests;
 
 /// <summary>What operators see of Services; two journals and no agent.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceTests : IAsyncLifetime
 {
     private static readonly ServiceFrontend Web = new(1, "shop", "web", "http", PortRange.Tcp, 80,

@@ -45,6 +45,7 @@ public sealed class HostServiceLab() : KubernetesLab(2, isStore: false,
 }
 
 /// <summary>Services of a Kubernetes API without kube-proxy, served by real agents.</summary>
+[Trait("Feature", "services")]
 public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<HostServiceLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);

@@ -4,6 +4,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Random Services, asked by everybody who can ask, against an oracle.</summary>
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class HostServiceRandomTests(HostServiceLab lab) : IClassFixture<HostServiceLab>
 {

@@ -2,9 +2,12 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class KubeProxyIptablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "iptables"), IClassFixture<KubeProxyLab>;
 
+[Trait("Feature", "egress")]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class KubeProxyNftablesTests(KubeProxyLab lab) : KubeProxyTests(lab, "nftables"), IClassFixture<KubeProxyLab>;
 

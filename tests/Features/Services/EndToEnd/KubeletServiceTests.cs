@@ -7,6 +7,7 @@ namespace Fabric.EndToEnd;
 /// writes the EndpointSlices.
 /// </summary>
 [Collection(KubeletLab.Users)]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class KubeletServiceTests(KubeletServiceLab lab) : IClassFixture<KubeletServiceLab>
 {

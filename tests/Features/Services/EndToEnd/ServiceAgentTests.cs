@@ -35,6 +35,7 @@ public sealed class ServiceAgentLabFixture : ICollectionFixture<ServiceAgentLab>
 
 /// <summary>Services of a Kubernetes API, served by real agents.</summary>
 [Collection(nameof(ServiceAgentLab))]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed partial class ServiceAgentTests(ServiceAgentLab lab)
 {

@@ -6,6 +6,7 @@ namespace Fabric.EndToEnd;
 
 /// <summary>A cluster changes over from kube-proxy to the agents, and back.</summary>
 [Collection(nameof(ServiceAgentLab))]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class ServiceChangeOverTests(ServiceAgentLab lab)
 {

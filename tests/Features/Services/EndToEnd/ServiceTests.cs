@@ -4,8 +4,10 @@ using static Fabric.EndToEnd.ServiceLab;
 
 namespace Fabric.EndToEnd;
 
+[Trait("Feature", "services")]
 public sealed class NftablesServiceTests(NftablesServiceLab lab) : ServiceTests(lab), IClassFixture<NftablesServiceLab>;
 
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class IptablesNftServiceTests(IptablesNftServiceLab lab) : ServiceTests(lab), IClassFixture<IptablesNftServiceLab>
 {
@@ -33,6 +35,7 @@ public sealed class IptablesNftServiceTests(IptablesNftServiceLab lab) : Service
     private void Iptables(params string[] arguments) => _lab.First.Namespace.Run(["iptables-nft", .. arguments]);
 }
 
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class IptablesLegacyServiceTests(IptablesLegacyServiceLab lab) : ServiceTests(lab), IClassFixture<IptablesLegacyServiceLab>;
 

@@ -7,6 +7,7 @@ namespace Fabric.Kernel;
 /// other, so the results must be equal, but for the differences that docs/reference/service-behavior.md lists.
 /// </summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class KubeProxyComparisonTests(KernelLab lab)
 {

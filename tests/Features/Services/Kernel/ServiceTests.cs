@@ -2,6 +2,7 @@ namespace Fabric.Kernel;
 
 /// <summary>Services and LoadBalancer IPs, on a node with Fabric's own proxy and on one with kube-proxy.</summary>
 [Collection(nameof(KernelLab))]
+[Trait("Feature", "services")]
 public sealed class ServiceTests(KernelLab lab)
 {
     private const int Port = Service.Port;

@@ -6,6 +6,7 @@ using Fabric.Services;
 namespace Fabric.Messages.Tests;
 
 /// <summary>The same promise as <see cref="NodeEventFixtureTests"/> for the journal of Services.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceEventFixtureTests
 {
     private static readonly ServicesChanged Sample = new(

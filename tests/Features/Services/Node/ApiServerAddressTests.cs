@@ -6,6 +6,7 @@ using Fabric.Services.Agent;
 namespace Fabric.Node.Tests.Services;
 
 /// <summary>Where an agent in a pod looks for the API server, and what it says if a new node could not find it.</summary>
+[Trait("Feature", "services")]
 public sealed class ApiServerAddressTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t-api-");

@@ -5,6 +5,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Reconcile;
 
+[Trait("Feature", "services")]
 public sealed class KeptEndpointsTests
 {
     private readonly KeptEndpoints _kept = new();

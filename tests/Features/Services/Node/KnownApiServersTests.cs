@@ -12,6 +12,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Fabric.Node.Tests.Services;
 
 /// <summary>An agent begins where nobody serves the address by which pods know the API server.</summary>
+[Trait("Feature", "services")]
 public sealed class KnownApiServersTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t-servers-");

@@ -6,6 +6,7 @@ using Fabric.Services.Agent;
 namespace Fabric.Node.Tests.Services;
 
 /// <summary>What is found of kube-proxy's rules, and whether the command that is named removes them.</summary>
+[Trait("Feature", "services")]
 public sealed class KubeProxyRulesTests
 {
     [SkippableTheory]

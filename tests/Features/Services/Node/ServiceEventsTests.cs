@@ -10,6 +10,7 @@ using Fabric.Services.Agent;
 namespace Fabric.Node.Tests;
 
 /// <summary>The changes of Services are in a journal of their own, which the agent is asked for like the other one.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceEventsTests
 {
     [Fact]

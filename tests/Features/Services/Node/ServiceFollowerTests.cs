@@ -6,6 +6,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Node.Tests.Services;
 
+[Trait("Feature", "services")]
 public sealed class ServiceFollowerTests
 {
     [Fact]

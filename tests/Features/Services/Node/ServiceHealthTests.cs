@@ -15,6 +15,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Fabric.Node.Tests.Services;
 
 /// <summary>What load balancers hear of a node, by HTTP on loopback.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceHealthTests : IAsyncLifetime
 {
     private const string AutoscalerTaint = "{key: ToBeDeletedByClusterAutoscaler, value: \"1700000000\", effect: NoSchedule}";

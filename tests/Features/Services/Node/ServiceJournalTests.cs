@@ -5,6 +5,7 @@ using Fabric.Services;
 
 namespace Fabric.Node.Tests.Services;
 
+[Trait("Feature", "services")]
 public sealed class ServiceJournalTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("fabric-services").FullName;

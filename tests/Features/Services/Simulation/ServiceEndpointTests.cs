@@ -4,6 +4,7 @@ using Fabric.Services;
 namespace Fabric.Simulation;
 
 /// <summary>A client that sends datagrams to a Service goes on to the endpoint that it has, until Open vSwitch has forgotten that.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceEndpointTests
 {
     private static readonly TimeSpan Within = TimeSpan.FromMinutes(2);

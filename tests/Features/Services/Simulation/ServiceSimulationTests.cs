@@ -3,6 +3,7 @@ using Fabric.Services;
 namespace Fabric.Simulation;
 
 /// <summary>A Service whose endpoints change.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceSimulationTests
 {
     [Fact]

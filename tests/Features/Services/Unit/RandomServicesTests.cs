@@ -4,6 +4,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Services.Tests;
 
+[Trait("Feature", "services")]
 public sealed class RandomServicesTests
 {
     private static readonly EndpointSliceReader Reader = new("here", "here");

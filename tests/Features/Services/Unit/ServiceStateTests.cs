@@ -3,6 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Tests;
 
+[Trait("Feature", "services")]
 public sealed class ServiceStateTests
 {
     private static readonly ServiceFrontend Web = new(

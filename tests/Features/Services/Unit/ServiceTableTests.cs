@@ -6,6 +6,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Services.Tests;
 
+[Trait("Feature", "services")]
 public sealed class ServiceTableTests
 {
     private readonly ServiceTable _services = new(ServiceState.Empty);

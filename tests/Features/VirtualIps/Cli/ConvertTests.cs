@@ -4,6 +4,7 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Cli.Tests;
 
+[Trait("Feature", "load-balancer")]
 public sealed class ConvertTests
 {
     private const string Layer2 = "{kind: L2Advertisement, metadata: {name: all}}";

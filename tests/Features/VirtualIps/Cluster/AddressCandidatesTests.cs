@@ -5,6 +5,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Which nodes announce an address when nodes differ in their interfaces and labels.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class AddressCandidatesTests
 {
     private const string Address = "192.0.2.100";

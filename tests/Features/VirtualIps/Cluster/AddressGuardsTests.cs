@@ -4,6 +4,7 @@ using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Cluster.Tests;
 
+[Trait("Feature", "load-balancer")]
 public sealed class AddressGuardsTests
 {
     [Theory]

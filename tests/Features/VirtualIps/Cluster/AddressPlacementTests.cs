@@ -5,6 +5,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Which node answers for the address of a Service, as the singletons decide it.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class AddressPlacementTests
 {
     private const string Address = "192.0.2.7";

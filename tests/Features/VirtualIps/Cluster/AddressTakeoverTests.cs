@@ -5,6 +5,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Services that come from another load balancer, and Services that share an address: none breaks another one.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class AddressTakeoverTests
 {
     private const string Key = ", annotations: {fabric.cni.dev/sharing-key: home}", Local = ", externalTrafficPolicy: Local";

@@ -7,6 +7,7 @@ using static Fabric.VirtualIps.ClusterAddresses;
 
 namespace Fabric.Cluster.Tests;
 
+[Trait("Feature", "load-balancer")]
 public sealed class ClusterAddressesTests
 {
     private static readonly DateTimeOffset At = new(2026, 3, 1, 8, 0, 0, TimeSpan.Zero);

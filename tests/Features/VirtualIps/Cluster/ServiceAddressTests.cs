@@ -5,6 +5,8 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Which Services get addresses of which pools, on an API with the API server's own rules.</summary>
+[Trait("Feature", "load-balancer")]
+[Trait("Feature", "services")]
 public sealed class ServiceAddressTests
 {
     private static readonly TimeSpan While = TimeSpan.FromMinutes(1);

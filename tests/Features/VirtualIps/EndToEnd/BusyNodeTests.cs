@@ -3,6 +3,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Agents that have only the chart's CPU request, beside pods that use all processors.</summary>
+[Trait("Feature", "load-balancer")]
 [Trait("Tier", "all")]
 public sealed class BusyNodeTests(FloatingAddressLab lab) : IClassFixture<FloatingAddressLab>
 {

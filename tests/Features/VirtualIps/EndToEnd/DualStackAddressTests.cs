@@ -10,6 +10,7 @@ public sealed class DualStackAddressLab : KubernetesLab
 }
 
 /// <summary>A Service with addresses of both families, which a client outside finds by ARP and by neighbour discovery.</summary>
+[Trait("Feature", "load-balancer")]
 [Trait("Tier", "all")]
 public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixture<DualStackAddressLab>
 {

@@ -3,6 +3,8 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>Services of type LoadBalancer without any other load balancer, asked from outside.</summary>
+[Trait("Feature", "load-balancer")]
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class ServiceAddressAgentTests(HostServiceLab lab) : IClassFixture<HostServiceLab>
 {

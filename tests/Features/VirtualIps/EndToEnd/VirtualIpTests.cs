@@ -86,6 +86,7 @@ public sealed class FloatingAddressLab() : KubernetesLab(3, isStore: true,
 }
 
 /// <summary>A Service's address, whatever becomes of the node that answers for it.</summary>
+[Trait("Feature", "load-balancer")]
 [Trait("Tier", "all")]
 public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<FloatingAddressLab>
 {

@@ -5,6 +5,7 @@ using Fabric.VirtualIps;
 namespace Fabric.History.Tests;
 
 /// <summary>An address of a Service, for which one of two nodes answers, and a client outside.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class VirtualIpTraceTests : IAsyncLifetime
 {
     private static readonly IpAddress s_address = IpAddress.Parse("198.51.100.65");

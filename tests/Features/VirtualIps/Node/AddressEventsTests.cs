@@ -7,6 +7,7 @@ using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Node.Tests.Kubernetes;
 
+[Trait("Feature", "load-balancer")]
 public sealed class AddressEventsTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Fabric.VirtualIps;
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>When a node says that another one, or itself, can't answer for addresses.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class AddressWatchTests
 {
     private static readonly NodeName Self = new(AddressWorld.Self);

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Addresses;
 
+[Trait("Feature", "load-balancer")]
 public sealed class InterfacePublisherTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>How long a machine has been silent, by what it was asked.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class PeerLivenessTests : IMachineProbe
 {
     private static readonly NodeName A = new("a"), B = new("b");

@@ -7,6 +7,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>What a node has its machine hold.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class VirtualIpSpeakerTests
 {
     private const string Address = "192.0.2.1";

@@ -1,6 +1,7 @@
 namespace Fabric.Simulation;
 
 /// <summary>Addresses that float between nodes, in a cluster that keeps failing.</summary>
+[Trait("Feature", "load-balancer")]
 public sealed class AddressSimulationTests
 {
     [Fact]

@@ -7,6 +7,8 @@ namespace Fabric.EndToEnd;
 /// <summary>The commands of docs/guides/migration.md, on three kubelets. Other tests use Helm 4, and this one Helm 3.</summary>
 /// <remarks>flanneld is not packaged, so <see cref="FlannelNode"/> does its work. Pods are attached by the bridge plugin, to which flannel's delegates.</remarks>
 [Collection(KubeletLab.Users)]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "flannel")]
 [Trait("Tier", "all")]
 public sealed class FlannelMigrationTests(HelmLab lab) : IClassFixture<HelmLab>
 {

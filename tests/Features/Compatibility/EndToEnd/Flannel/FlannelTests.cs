@@ -25,6 +25,8 @@ public sealed class FlannelLab : KubernetesLab
 }
 
 /// <summary>The kernel's VXLAN devices play flannel's nodes.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "flannel")]
 [Trait("Tier", "all")]
 public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
 {

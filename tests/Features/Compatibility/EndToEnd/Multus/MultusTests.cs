@@ -4,6 +4,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Fabric as a delegate of Multus: the networks of a pod's annotation, for configurations of the type fabric-cni.</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class MultusTests(UserBridgeLab lab)
 {
     private const string Capabilities =

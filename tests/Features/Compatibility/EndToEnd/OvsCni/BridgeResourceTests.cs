@@ -6,6 +6,8 @@ namespace Fabric.EndToEnd;
 public sealed class BridgeResourceLab() : KubernetesLab(1, isStore: true, ("bridge-marker", "on"), ("bridge-marker-capacity", "7"));
 
 /// <summary>The agent in place of ovs-cni's marker.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 [Trait("Tier", "all")]
 public sealed class BridgeResourceTests(BridgeResourceLab lab) : IClassFixture<BridgeResourceLab>
 {

@@ -5,6 +5,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>The IPAM plugin dhcp, which works on a user's bridge because that carries broadcasts.</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class DhcpTests(UserBridgeLab lab)
 {
     private const string Plugin = "/usr/lib/cni/dhcp";

@@ -5,6 +5,8 @@ using Fabric.Messages;
 namespace Fabric.EndToEnd;
 
 /// <summary>Virtual functions of NICs as pods' interfaces, with ovs-cni's <c>deviceID</c> (docs/reference/compatibility.md).</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 [Trait("Tier", "all")]
 public sealed class HardwareOffloadTests(HardwareLab lab) : IClassFixture<HardwareLab>
 {

@@ -3,6 +3,8 @@ using System.Text.RegularExpressions;
 namespace Fabric.EndToEnd;
 
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed partial class MultusGuideTests(UserBridgeLab lab)
 {
     [SkippableFact]

@@ -5,6 +5,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Pods that ovs-cni has attached, and what it needs to delete those that Fabric has attached.</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsCniHandoverTests(UserBridgeLab lab)
 {
     private const string Notes = "/var/lib/cni/ovs-cni/cache";

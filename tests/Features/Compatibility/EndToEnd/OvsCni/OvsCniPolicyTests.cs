@@ -4,6 +4,9 @@ using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
 
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
+[Trait("Feature", "policies")]
 public sealed class OvsCniPolicyTests(PolicyLab lab) : IClassFixture<PolicyLab>
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);

@@ -5,6 +5,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Configurations of ovs-cni, as its users have them (docs/reference/compatibility.md).</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsCniTests(UserBridgeLab lab)
 {
     [SkippableFact]

@@ -1,5 +1,7 @@
 namespace Fabric.EndToEnd;
 
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsCniUninstallTests(UninstallLab lab) : IClassFixture<UninstallLab>
 {
     [SkippableFact]

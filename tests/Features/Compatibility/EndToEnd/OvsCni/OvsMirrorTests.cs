@@ -5,6 +5,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>ovs-cni's mirror plugins, behind a port in the plugins' list.</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsMirrorTests(UserBridgeLab lab)
 {
     private const string Access = "\"bridge\": \"br1\", \"vlan\": 100";

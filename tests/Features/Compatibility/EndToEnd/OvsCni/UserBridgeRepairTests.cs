@@ -5,6 +5,8 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Pods' ports on bridges that are not Fabric's stay as they were asked for, whatever happens to them.</summary>
 [Collection(nameof(UserBridgeLab))]
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 [Trait("Tier", "all")]
 public sealed class UserBridgeRepairTests(UserBridgeLab lab)
 {

@@ -4,6 +4,8 @@ using Fabric.Kubernetes;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>The Node's resources follow the bridges, whoever else writes the Node.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class BridgeMarkerTests
 {
     private const string Ours = BridgeResources.DefaultPrefix + "/";

@@ -6,6 +6,8 @@ using Fabric.Kubernetes;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>Which resources a node lacks or has too many.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class BridgeResourcesTests
 {
     private const string Ours = "ovs-cni.network.kubevirt.io/";

@@ -9,6 +9,8 @@ using Fabric.Node.Tests.Kubernetes;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>From a real ovsdb-server to a Node's resources.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class BridgeWatchTests
 {
     private const string Ours = BridgeResources.DefaultPrefix + "/";

@@ -7,6 +7,8 @@ using Fabric.Messages.Cni;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>Configurations of ovs-cni (docs/reference/compatibility.md).</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsNetworkTests
 {
     private static readonly CorrelationId s_id = new("cni-1");

@@ -10,6 +10,8 @@ using Fabric.Messages;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary><see cref="OvsUserBridges"/> on a scratch Open vSwitch.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsUserBridgesTests : UserBridgesContract
 {
     protected override async Task RunOnLoopAsync(Func<UserBridgeBench, Task> test, string name)

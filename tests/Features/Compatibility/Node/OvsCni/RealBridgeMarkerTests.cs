@@ -8,6 +8,8 @@ using static Fabric.Node.Tests.Kubernetes.RealKubernetesTests;
 namespace Fabric.Node.Tests.OvsCni;
 
 /// <summary>Node resources on a real API server, as kubectl then shows them.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class RealBridgeMarkerTests
 {
     [SkippableFact]

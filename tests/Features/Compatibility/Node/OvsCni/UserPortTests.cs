@@ -6,6 +6,8 @@ using static Fabric.Entities.Port;
 
 namespace Fabric.Node.Tests.OvsCni;
 
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class UserPortTests
 {
     private static readonly AttachmentId s_attachment = AttachmentId.Parse("c0ffee/eth0");

@@ -7,6 +7,8 @@ using Fabric.Messages.Cni;
 namespace Fabric.Simulation;
 
 /// <summary>CHECK of a pod whose first interface has the type <c>ovs</c>.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class OvsCheckTests
 {
     private const string OnUserBridge = ""","type":"ovs","bridge":"br1" """;

@@ -5,6 +5,8 @@ using Fabric.Messages;
 namespace Fabric.Simulation;
 
 /// <summary>The simulated bridges keep the promises of the real ones.</summary>
+[Trait("Feature", "compatibility")]
+[Trait("Feature", "ovs-cni")]
 public sealed class SimulatedUserBridgesTests : UserBridgesContract
 {
     private const int SeedCount = 10;

@@ -16,6 +16,7 @@ using Fabric.TestSetup;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Real packets through policies, on one node and between two.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>
 {
     private const ushort Port = 7070;

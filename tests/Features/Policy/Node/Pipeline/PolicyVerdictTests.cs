@@ -13,6 +13,7 @@ using Fabric.TestSetup;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Packets meet the fate that the policies say, whatever the rules.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyVerdictTests
 {
     [Theory]

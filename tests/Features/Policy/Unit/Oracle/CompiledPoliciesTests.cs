@@ -1,6 +1,7 @@
 namespace Fabric.Policy.Tests.Oracle;
 
 /// <summary>In random clusters, the flows of all nodes let through what the oracle allows, and nothing else.</summary>
+[Trait("Feature", "policies")]
 public sealed class CompiledPoliciesTests
 {
     private const int Clusters = 250;

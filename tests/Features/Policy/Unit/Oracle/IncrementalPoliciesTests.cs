@@ -4,6 +4,7 @@ using Fabric.TestSetup;
 namespace Fabric.Policy.Tests.Oracle;
 
 /// <summary>Policies that have followed any changes are those of an agent that has just read everything.</summary>
+[Trait("Feature", "policies")]
 public sealed class IncrementalPoliciesTests
 {
     private const int Changes = 2_500;

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 namespace Fabric.Policy.Tests.Oracle;
 
 /// <summary>Holds the oracle to what the API's documentation says, field by field, with verdicts that a reader can check.</summary>
+[Trait("Feature", "policies")]
 public sealed class PolicyOracleTests
 {
     private const string Web = "10.244.1.10";

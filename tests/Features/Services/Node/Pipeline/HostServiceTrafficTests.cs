@@ -7,6 +7,7 @@ using Fabric.Services;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>The node itself, clients outside and pods as clients of Services, while kube-proxy's rules lead the same node port elsewhere.</summary>
+[Trait("Feature", "services")]
 public sealed class HostServiceTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>, IAsyncLifetime
 {
     private const int NodePort = 30001, NodeServer = 9090;

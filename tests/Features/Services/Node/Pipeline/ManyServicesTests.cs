@@ -8,6 +8,7 @@ using Fabric.TestSetup;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Open vSwitch takes many Services in one bundle, and a changed endpoint adds no flow. <c>make bench ONLY=services</c> has the times.</summary>
+[Trait("Feature", "services")]
 [Trait("Tier", "all")]
 public sealed class ManyServicesTests
 {

@@ -7,6 +7,7 @@ using Fabric.Services;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Packets of connections to Services that a match on address and port does not find, and connections that conntrack could confuse.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceConnectionTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>, IAsyncLifetime, IDisposable
 {
     private const int NodePort = 30002;

@@ -15,6 +15,7 @@ using OfPort = Fabric.Ovs.OpenFlow.OfPort;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>The pods a (port 11) and b (12) of node 1, a peer with 10.244.2.0/24, and Services.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceFlowsTests
 {
     private static readonly (string Name, int Port, IpAddress[] Addresses)[] s_pods =

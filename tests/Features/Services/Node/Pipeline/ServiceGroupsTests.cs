@@ -5,6 +5,7 @@ using Fabric.Services;
 
 namespace Fabric.Node.Tests.Pipeline;
 
+[Trait("Feature", "services")]
 public sealed class ServiceGroupsTests
 {
     [Fact]

@@ -10,6 +10,7 @@ using Fabric.Services.Agent;
 namespace Fabric.Node.Tests.Pipeline;
 
 /// <summary>Pods as clients of Services that the bridge serves, on one node and across two.</summary>
+[Trait("Feature", "services")]
 public sealed class ServiceTrafficTests(PipelineLab lab) : IClassFixture<PipelineLab>, IAsyncLifetime
 {
     private const string Service4 = "10.96.9.1", Service6 = "fd00:10:96:9::1", External = "192.0.2.9", Balancer = "192.0.2.10";
