@@ -22,6 +22,7 @@ public sealed class LabProxy : IAsyncDisposable
     private readonly ConcurrentDictionary<ConnectionContext, bool> _connections = new();
     private readonly ConcurrentDictionary<Call, bool> _calls = new();
     private readonly ConcurrentDictionary<string, int> _requests = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Task> _held = new(StringComparer.Ordinal);
     private readonly HttpMessageInvoker _server;
     private readonly WebApplication _application;
     private readonly string _target;
@@ -93,6 +94,9 @@ public sealed class LabProxy : IAsyncDisposable
     /// <param name="code">gRPC's status code (google/rpc/code.proto).</param>
     public void Refuse(string method, int code, string message) => _refusal = new Refusal(method, code, message);
 
+    /// <summary>New calls of that method reach the server only when the task has completed.</summary>
+    public void Hold(string method, Task until) => _held[method] = until;
+
     /// <summary>Breaks off the calls of that method.</summary>
     public void Cut(string method)
     {
@@ -134,6 +138,7 @@ public sealed class LabProxy : IAsyncDisposable
     private async Task RelayAsync(HttpContext context)
     {
         var call = new Call(context);
+        var held = _held.GetValueOrDefault(call.Method, Task.CompletedTask);
         _requests.AddOrUpdate(call.Method, 1, (_, n) => n + 1);
         if (_refusal is { } refusal && refusal.Method == call.Method)
         {
@@ -145,6 +150,7 @@ public sealed class LabProxy : IAsyncDisposable
         _calls[call] = true;
         try
         {
+            await held.WaitAsync(context.RequestAborted);
             await RelayAsync(call, context.RequestAborted);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)

@@ -34,7 +34,8 @@ internal sealed class EtcdClient : IDisposable
     {
         (_options, _time, _attempt, _deadline) = (options, time, attempt, deadline);
         _http = EtcdTransport.Open(options, attempt);
-        _login = new EtcdLogin(options);
+        _login = new EtcdLogin(options, time, (endpoint, request, timeout) =>
+            SendAsync(endpoint, (member, call) => new Auth.AuthClient(member).AuthenticateAsync(request, call), [], timeout, timeout));
     }
 
     /// <summary>The member that the next call goes to first.</summary>
@@ -58,9 +59,9 @@ internal sealed class EtcdClient : IDisposable
     /// <summary>Opens a watch. The member has answered when this returns.</summary>
     public async Task<EtcdWatchCall> WatchAsync(EtcdEndpoint endpoint, WatchCreateRequest create, CancellationToken cancellationToken)
     {
+        var headers = HeadersWith(await TokenAsync(endpoint, cancellationToken, cancellationToken));
         using var attempt = Limit(_attempt, cancellationToken, out var timer);
         using var _ = timer;
-        var headers = await HeadersAsync(endpoint, attempt.Token, cancellationToken);
         var limit = attempt.Token;
         var departure = EtcdTransport.Departure.Watch();
         var call = new Watch.WatchClient(ChannelTo(endpoint)).Watch(headers, cancellationToken: cancellationToken);
@@ -126,41 +127,55 @@ internal sealed class EtcdClient : IDisposable
     private async Task<TAnswer> OnceAsync<TAnswer>(EtcdEndpoint endpoint, Func<GrpcChannel, CallOptions, AsyncUnaryCall<TAnswer>> call,
         Func<TAnswer, ResponseHeader?> headerOf, CancellationToken whole, CancellationToken cancellationToken)
     {
+        var token = await TokenAsync(endpoint, whole, cancellationToken);
         try
         {
-            return await AskAsync(endpoint, call, headerOf, whole, cancellationToken);
+            return await AskAsync(endpoint, call, headerOf, token, whole, cancellationToken);
         }
         catch (EtcdException e) when (e.Fault == EtcdFault.Token)
         {
             // A token expires after some minutes without use, and a change of etcd's users makes all old, also those whom a certificate names. etcd checks
             // that before it does anything, so the request can be repeated.
-            _login.Forget();
-            return await AskAsync(endpoint, call, headerOf, whole, cancellationToken);
+            _login.Forget(token);
+            token = await TokenAsync(endpoint, whole, cancellationToken);
+            return await AskAsync(endpoint, call, headerOf, token, whole, cancellationToken);
         }
     }
 
     private async Task<TAnswer> AskAsync<TAnswer>(EtcdEndpoint endpoint, Func<GrpcChannel, CallOptions, AsyncUnaryCall<TAnswer>> call,
-        Func<TAnswer, ResponseHeader?> headerOf, CancellationToken whole, CancellationToken cancellationToken)
+        Func<TAnswer, ResponseHeader?> headerOf, string token, CancellationToken whole, CancellationToken cancellationToken)
     {
         using var attempt = Limit(_attempt, whole, out var timer);
         using var _ = timer;
         var knew = _revision;
-        var headers = await HeadersAsync(endpoint, attempt.Token, cancellationToken);
-        var answer = await SendAsync(endpoint, call, headers, attempt.Token, cancellationToken);
+        var answer = await SendAsync(endpoint, call, HeadersWith(token), attempt.Token, cancellationToken);
         if (headerOf(answer) is not { } header)
             throw new EtcdException(endpoint, "its answer has no header: is that etcd?", EtcdFault.Member, isSurelyUndone: false);
         Compare(endpoint, header, knew);
         return answer;
     }
 
-    private async Task<Metadata> HeadersAsync(EtcdEndpoint endpoint, CancellationToken limit, CancellationToken cancellationToken)
+    /// <summary>A login is slower than a request, so it may take this member's whole share of the deadline.</summary>
+    private async Task<string> TokenAsync(EtcdEndpoint endpoint, CancellationToken whole, CancellationToken cancellationToken)
+    {
+        var share = _deadline / Members;
+        using var wait = Limit(share > _attempt ? share : _attempt, whole, out var timer);
+        using var _ = timer;
+        try
+        {
+            return await _login.TokenAsync(endpoint, wait.Token);
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new EtcdException(endpoint, $"no answer yet to the login of user {_options.User}; if this lasts, check the member's health and CPU load",
+                EtcdFault.Member, isSurelyUndone: true, e);
+        }
+    }
+
+    private static Metadata HeadersWith(string token)
     {
         var headers = new Metadata { { "hasleader", "true" } };
-        if (_options.User is null)
-            return headers;
-        var token = await _login.TokenAsync(request => SendAsync(
-            endpoint, (member, options) => new Auth.AuthClient(member).AuthenticateAsync(request, options), [], limit, cancellationToken));
-        if (token is not null)
+        if (token.Length > 0)
             headers.Add("token", token);
         return headers;
     }

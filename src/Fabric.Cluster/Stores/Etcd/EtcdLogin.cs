@@ -3,29 +3,57 @@ using Fabric.Cluster.EtcdApi;
 namespace Fabric.Cluster;
 
 /// <summary>The token that etcd gave for user and password, fetched when it is first needed and after it was refused.</summary>
-internal sealed class EtcdLogin(EtcdOptions options)
+/// <remarks>
+/// A login costs etcd a bcrypt hash, which it finishes even if the client has given up. Repeating slow logins would keep a busy etcd from ever answering
+/// one in time. So all calls share one login for each member, and it goes on when they stop waiting.
+/// </remarks>
+internal sealed class EtcdLogin(
+    EtcdOptions options, TimeProvider time, Func<EtcdEndpoint, AuthenticateRequest, CancellationToken, Task<AuthenticateResponse>> authenticate)
 {
-    // Empty: etcd has no authentication switched on, and asks for no token.
+    /// <summary>Only ends a login whose answer is lost.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<EtcdEndpoint, Task<string>> _logins = [];
     private string? _token;
 
     public void Forget() => _token = null;
 
-    /// <param name="send">Sends the request for a token.</param>
-    /// <returns>Null if etcd wants none.</returns>
-    public async Task<string?> TokenAsync(Func<AuthenticateRequest, Task<AuthenticateResponse>> send)
+    /// <summary>Keeps a newer token that another call has fetched meanwhile.</summary>
+    public void Forget(string refused)
     {
-        if (_token is null)
+        if (_token == refused)
+            Forget();
+    }
+
+    /// <returns>Empty if there is no user, or etcd's authentication is off. All members accept the token.</returns>
+    public async Task<string> TokenAsync(EtcdEndpoint member, CancellationToken cancellationToken)
+    {
+        if (options.User is null)
+            return "";
+        if (_token is not null)
+            return _token;
+        if (!_logins.TryGetValue(member, out var login) || login.IsCompleted)
+            _logins[member] = login = LogInAsync(member);
+        return await login.WaitAsync(cancellationToken);
+    }
+
+    private async Task<string> LogInAsync(EtcdEndpoint member)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, time);
+        var request = new AuthenticateRequest { Name = options.User, Password = options.Password ?? ReadPassword() };
+        try
         {
-            try
-            {
-                _token = (await send(new AuthenticateRequest { Name = options.User!, Password = options.Password ?? ReadPassword() })).Token;
-            }
-            catch (EtcdException e) when (e.Detail.Contains("authentication is not enabled", StringComparison.Ordinal))
-            {
-                _token = "";
-            }
+            return _token = (await authenticate(member, request, timeout.Token)).Token;
         }
-        return _token.Length == 0 ? null : _token;
+        catch (EtcdException e) when (e.Detail.Contains("authentication is not enabled", StringComparison.Ordinal))
+        {
+            return _token = "";
+        }
+        catch (EtcdException e)
+        {
+            // The requests that wait for the token have not been sent.
+            throw new EtcdException(member, e.Detail, e.Fault, isSurelyUndone: true, e);
+        }
     }
 
     private string ReadPassword()

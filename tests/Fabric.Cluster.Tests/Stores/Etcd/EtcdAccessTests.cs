@@ -3,12 +3,15 @@ using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Lab;
 using Fabric.Messages;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Fabric.Cluster.Tests;
 
 /// <summary>Who may speak to etcd: passwords, tokens, certificates, and what a refusal says.</summary>
 public sealed class EtcdAccessTests
 {
+    private const string Login = "/etcdserverpb.Auth/Authenticate";
+
     private static readonly PersistenceId A = new("mesh", "a");
 
     private readonly SampleAppends _appends = new();
@@ -64,6 +67,61 @@ public sealed class EtcdAccessTests
         await AppendAsync(other, 1);
         Assert.True(await next);
         Assert.Equal(2, watch.Current.SequenceNr);
+    }
+
+    [SkippableFact]
+    public async Task Concurrent_calls_share_one_login_also_when_their_token_has_ended()
+    {
+        using var etcd = StartWithUsers();
+        await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
+        await using var store = Open($"etcd://{proxy.Endpoint}?user=fab:pw%261", new FakeTimeProvider());
+        await ReadConcurrentlyAsync();
+        Assert.Equal(1, proxy.RequestsTo(Login));
+
+        etcd.Ctl("--user", "root:root", "auth", "disable");
+        etcd.Ctl("auth", "enable");
+        await ReadConcurrentlyAsync();
+        Assert.Equal(2, proxy.RequestsTo(Login));
+
+        Task ReadConcurrentlyAsync() => Task.WhenAll(Enumerable.Range(0, 20).Select(_ => store.ReadHeadAsync(A, default).AsTask()));
+    }
+
+    [SkippableTheory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public async Task A_slow_login_outlives_its_call_and_only_a_lost_one_is_repeated(bool isLost, int logins)
+    {
+        using var etcd = StartWithUsers();
+        await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
+        var (time, busy) = (new FakeTimeProvider(), new TaskCompletionSource());
+        await using var store = Open($"etcd://{proxy.Endpoint}?user=fab:pw%261", time);
+        proxy.Hold(Login, busy.Task);
+        var refusal = RefusalAsync(store);
+        await LabWait.UntilAsync(() => Task.FromResult(proxy.RequestsTo(Login) == 1), "the login has begun");
+        time.Advance(EtcdClusterStore.Deadline);
+        Assert.Contains("no answer yet to the login of user fab", await refusal);
+
+        proxy.Hold(Login, Task.CompletedTask);
+        if (isLost)
+            time.Advance(EtcdLogin.Timeout);
+        else
+            busy.SetResult();
+        await AppendAsync(store, 0);
+        Assert.Equal(logins, proxy.RequestsTo(Login));
+    }
+
+    [SkippableFact]
+    public async Task A_write_goes_to_the_next_member_if_the_first_does_not_answer_the_login()
+    {
+        using var etcd = StartWithUsers();
+        await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
+        var time = new FakeTimeProvider();
+        await using var store = Open($"etcd://{proxy.Endpoint},{etcd.Endpoints[0]}?user=fab:pw%261", time);
+        proxy.Hold(Login, new TaskCompletionSource().Task);
+        var write = store.PutLeaseAsync("node/a", "1"u8.ToArray(), TimeSpan.FromSeconds(10), 0, default);
+        await LabWait.UntilAsync(() => Task.FromResult(proxy.RequestsTo(Login) == 1), "the login has begun");
+        time.Advance(EtcdClusterStore.Deadline / 2);
+        Assert.IsType<LeaseOutcome.Done>(await write);
     }
 
     [SkippableFact]
@@ -196,7 +254,7 @@ public sealed class EtcdAccessTests
             etcd.Ctl("auth", "enable");
             await using var proxy = await LabProxy.StartAsync(etcd.Endpoints[0]);
             await using var store = Open($"etcd://{proxy.Endpoint}?user=fab:pw%261");
-            for (var number = 0; proxy.RequestsTo("/etcdserverpb.Auth/Authenticate") < 3; number++)
+            for (var number = 0; proxy.RequestsTo(Login) < 3; number++)
                 await AppendAsync(store, number);
         }
         finally
@@ -237,7 +295,8 @@ public sealed class EtcdAccessTests
 
     private static EtcdClusterStore Open(LabEtcd etcd, string more) => Open(etcd.Uri + more);
 
-    private static EtcdClusterStore Open(string uri) => EtcdClusterStore.Open(SharedEtcd.Options(uri), "default", TimeProvider.System);
+    private static EtcdClusterStore Open(string uri, TimeProvider? time = null) =>
+        EtcdClusterStore.Open(SharedEtcd.Options(uri), "default", time ?? TimeProvider.System);
 
     private static async Task<string> RefusalAsync(EtcdClusterStore store)
     {
