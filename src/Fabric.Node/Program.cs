@@ -5,9 +5,6 @@ using Fabric.Messages;
 using Fabric.Node.Agent;
 using Fabric.Node.Checks;
 using Fabric.Node.Install;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 AgentFeatures.Install();
 
@@ -50,25 +47,7 @@ root.SetAction(async (parsed, cancellationToken) =>
         errors.ForEach(Warn);
         return 2;
     }
-    // An empty builder reads no settings from files beside the program or from environment variables of its own. The options alone decide.
-    var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "fabric-node" });
-    builder.Logging.SetMinimumLevel(options.LogLevel).AddSimpleConsole(console =>
-    {
-        console.SingleLine = true;
-        console.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
-        console.UseUtcTimestamp = true;
-        console.ColorBehavior = Microsoft.Extensions.Logging.Console.LoggerColorBehavior.Disabled;
-    });
-    // The agent logs its own start.
-    builder.Services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);
-    builder.Services.AddSingleton(options).AddSingleton(TimeProvider.System).AddSingleton<AgentService>()
-        .AddSingleton(services => new AgentLog(services.GetRequiredService<ILoggerFactory>().CreateLogger(AgentLog.Category)));
-    builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>()).AddHostedService<UnusedMemory>();
-    var host = builder.Build();
-    var agent = host.Services.GetRequiredService<AgentService>();
-    // Runs until SIGTERM, SIGINT, or the agent's own end. The bridge, its ports and flows stay as they are.
-    await host.RunAsync(cancellationToken);
-    return agent.ExitCode;
+    return await AgentHost.RunAsync(options, TimeProvider.System, cancellationToken);
 });
 var checks = new CheckCommands(ThisVersion.Text, TimeProvider.System);
 root.Subcommands.Add(checks.Check());

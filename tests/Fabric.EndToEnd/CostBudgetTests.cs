@@ -19,48 +19,46 @@ public sealed class CostBudgetLab() : KubernetesLab(1, isStore: true, ("pod-cidr
 /// <summary>Counts that stand for the agent's speed and size. Lower a budget when you can. Raising one costs every node.</summary>
 public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output) : IClassFixture<CostBudgetLab>
 {
-    // The ADD itself sends 16 netlink messages and allocates about 300 kB. The rest is the work that a new link starts, which a slow machine counts too.
-    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 36, AddAllocatedBytes = 700_000;
+    private const int AddCommits = 7, AddTransactions = 1, AddNetlinkMessages = 16, AddAllocatedBytes = 360_000;
 
     // The native agent counts all assemblies that it was compiled from, also those of features that are off.
     private const int IdleAssemblies = 153, IdleThreads = 28, IdleWakeUpsPerSecond = 230;
 
-    /// <summary>Periodic work adds to some ADDs, so the cheapest of these counts.</summary>
-    private const int Adds = 7;
+    /// <summary>The first ADDs fill caches and pools, and overlap with work that began before the clock stopped.</summary>
+    private const int WarmUpAdds = 4, CountedAdds = 8;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(4), SettlesWithin = TimeSpan.FromSeconds(90);
 
     [SkippableFact]
     public Task An_ADD_stays_within_its_budgets() => lab.TestAsync(async () =>
     {
-        var (pods, costs) = (new List<Pod>(), new List<Cost>());
-        lab.First.Ovs.DatabaseAppctl("vlog/disable-rate-limit");
-        lab.First.Ovs.DatabaseAppctl("vlog/set", "jsonrpc:file:dbg");
+        var (node, pods) = (lab.First, new List<Pod>());
+        node.Ovs.DatabaseAppctl("vlog/disable-rate-limit");
+        node.Ovs.DatabaseAppctl("vlog/set", "jsonrpc:file:dbg");
         try
         {
-            while (pods.Count < Adds)
-            {
-                // Reading the counters has a cost too.
-                var (first, before) = (await CountAsync(), await CountAsync());
-                pods.Add(await lab.First.AddPodAsync());
-                var after = await CountAsync();
-                costs.Add(new Cost(after.Commits - before.Commits, after.Transactions - before.Transactions, after.Netlink - before.Netlink,
-                    after.Allocated - before.Allocated - (before.Allocated - first.Allocated)));
-            }
+            while (pods.Count < WarmUpAdds + CountedAdds)
+                pods.Add(await SchedulePodAsync($"pod-{pods.Count}"));
+            await MeteredAgent.StartAsync(node);
+            await CostOfAddingAsync(pods[..WarmUpAdds]);
+            var cost = await CostOfAddingAsync(pods[WarmUpAdds..]);
+
+            output.WriteLine($"{cost}");
+            AssertTight(cost.Commits, AddCommits);
+            AssertTight(cost.Transactions, AddTransactions);
+            AssertTight(cost.NetlinkMessages, AddNetlinkMessages);
+            AssertTight(cost.AllocatedBytes, AddAllocatedBytes);
         }
         finally
         {
+            node.Program = null;
+            await node.CrashAndRestartAsync();
             pods.ForEach(pod => pod.Dispose());
         }
-
-        output.WriteLine(string.Join('\n', costs));
-        Assert.InRange(costs.Min(cost => cost.Commits), 1, AddCommits);
-        Assert.InRange(costs.Min(cost => cost.Transactions), 1, AddTransactions);
-        Assert.InRange(costs.Min(cost => cost.Netlink), 1, AddNetlinkMessages);
-        Assert.InRange(costs.Where(cost => cost.Allocated > 0).Min(cost => cost.Allocated), 1, AddAllocatedBytes);
     });
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task An_idle_agent_stays_within_its_budgets() => lab.TestAsync(async () =>
     {
         await lab.First.CrashAndRestartAsync();
@@ -83,14 +81,37 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
         Assert.InRange(Metrics()["fabric_assemblies"], 1, IdleAssemblies);
     });
 
+    /// <summary>Also fails if the budget is so high that a fifth more would pass.</summary>
+    private static void AssertTight(long cost, int budget) => Assert.InRange(cost, budget * 5 / 6 + 1, budget);
+
+    private async Task<Pod> SchedulePodAsync(string name)
+    {
+        var created = await lab.PutPodAsync(lab.First, name);
+        var pod = lab.First.NewPod();
+        pod.CniArgs = $"IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={created.Metadata.Uid}";
+        return pod;
+    }
+
+    /// <returns>The mean of the ADDs.</returns>
+    private async Task<Cost> CostOfAddingAsync(List<Pod> pods)
+    {
+        var before = await CountAsync();
+        foreach (var pod in pods)
+            await pod.AddAsync();
+        var after = await CountAsync();
+        return new Cost(Mean(cost => cost.Commits), Mean(cost => cost.Transactions), Mean(cost => cost.NetlinkMessages), Mean(cost => cost.AllocatedBytes));
+
+        long Mean(Func<Cost, long> counter) => (long)Math.Round((double)(counter(after) - counter(before)) / pods.Count);
+    }
+
     private async Task<Cost> CountAsync()
     {
         var commits = (await lab.First.EventsAsync()).DistinctBy(e => e.Envelope.CommitId).Count();
         // Each of the agent's transactions asks ovs-vswitchd to confirm it.
         var transactions = File.ReadLines(lab.First.Ovs.DatabaseLog)
             .Count(line => line.Contains("received request, method=\"transact\"", StringComparison.Ordinal) && line.Contains("next_cfg", StringComparison.Ordinal));
-        var metrics = Metrics();
-        return new Cost(commits, transactions, metrics["fabric_netlink_messages_total"], metrics["fabric_allocated_bytes_total"]);
+        var (netlinkMessages, allocatedBytes) = await MeteredAgent.ReadCountersAsync(lab.First);
+        return new Cost(commits, transactions, netlinkMessages, allocatedBytes);
     }
 
     private Dictionary<string, long> Metrics() => lab.First.Namespace.Run("curl", "-s", "http://127.0.0.1:9441/metrics").Split('\n')
@@ -103,5 +124,5 @@ public sealed class CostBudgetTests(CostBudgetLab lab, ITestOutputHelper output)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split(':'))
             .ToDictionary(parts => parts[0], parts => long.Parse(parts[^1], CultureInfo.InvariantCulture));
 
-    private sealed record Cost(long Commits, long Transactions, long Netlink, long Allocated);
+    private sealed record Cost(long Commits, long Transactions, long NetlinkMessages, long AllocatedBytes);
 }
