@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that building, testing and the demo need, and checks the .NET SDK.
 #
-#   scripts/install-dependencies.sh              installs what is missing of all that make test uses; needs root only if something is
+#   scripts/install-dependencies.sh              installs what is missing of all that the tests use; needs root only if something is
 #   scripts/install-dependencies.sh GROUP…       the same of some groups only: build, nodes, etcd, containerd, bgp, tests, browser, lint (the table below)
 #   scripts/install-dependencies.sh image        installs what unpacks Debian's packages for the images
 #   scripts/install-dependencies.sh arm64        installs what building for arm64 needs
@@ -29,6 +29,7 @@ nodes       libnftables1                 libnftables.so.1
 nodes       iproute2                     ip
 nodes       ethtool                      ethtool
 nodes       iputils-ping                 ping
+nodes       curl                         curl
 nodes       kmod                         modprobe
 nodes       wireguard-tools              wg
 nodes       util-linux-extra             pivot_root
@@ -49,7 +50,6 @@ tests       tcpdump                      tcpdump
 tests       nfdump                       nfcapd
 tests       fish                         fish
 tests       zsh                          zsh
-tests       curl                         curl
 tests       python3                      /usr/bin/python3
 lint        shellcheck                   shellcheck
 browser     chromium                     chromium

@@ -10,17 +10,14 @@ internal sealed class AgentProcess : IDisposable
     private readonly Process _process;
     private readonly StreamWriter _log;
 
-    public AgentProcess(string program, string netns, IEnumerable<string> arguments, string logPath)
+    public AgentProcess(IReadOnlyList<string> command, string logPath)
     {
         _log = new StreamWriter(logPath, append: true) { AutoFlush = true };
-        // ip(8) mounts /sys anew, in which the agent looks up the underlay's MTU, and becomes the agent by exec.
-        var start = new ProcessStartInfo("ip") { RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (var argument in (string[])["netns", "exec", netns, program, .. arguments])
-            start.ArgumentList.Add(argument);
+        var start = new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true };
         // As in the manifests and the package.
         start.Environment["MALLOC_ARENA_MAX"] = "1";
         StartedAt = Stopwatch.GetTimestamp();
-        _process = Process.Start(start) ?? throw new InvalidOperationException("ip did not start");
+        _process = Process.Start(start) ?? throw new InvalidOperationException($"{command[0]} did not start");
         AppDomain.CurrentDomain.ProcessExit += Kill;
         _process.OutputDataReceived += Write;
         _process.ErrorDataReceived += Write;
@@ -36,9 +33,6 @@ internal sealed class AgentProcess : IDisposable
 
     /// <summary>VmRSS (proc(5)), in bytes.</summary>
     public long ResidentBytes => FieldOf("VmRSS:") * 1024;
-
-    /// <summary>The part of <see cref="ResidentBytes"/> that the kernel can't drop.</summary>
-    public long AnonymousBytes => FieldOf("RssAnon:") * 1024;
 
     /// <summary>VmHWM: the most it ever was.</summary>
     public long PeakResidentBytes => FieldOf("VmHWM:") * 1024;

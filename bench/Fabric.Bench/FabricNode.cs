@@ -12,7 +12,6 @@ internal sealed class FabricNode : IDisposable
     private readonly LabUnderlay _underlay;
     private readonly LabNode _node;
     private readonly string _folder;
-    private readonly string _program;
     private AgentProcess? _agent;
 
     /// <summary>The first node of its cluster, which has the wire and the store.</summary>
@@ -33,7 +32,7 @@ internal sealed class FabricNode : IDisposable
     private FabricNode(FabricNode? first, LabDatapath datapath, string? build, IEnumerable<string> options)
     {
         (_first, Options) = (first ?? this, [.. options]);
-        _program = build is null ? Binaries.Node : Binaries.In(build, "fabric-node");
+        Program = build is null ? Binaries.Node : Binaries.In(build, "fabric-node");
         _folder = Directory.CreateTempSubdirectory("fab-t-bench-").FullName;
         _underlay = first?._underlay ?? LabUnderlay.Create(UnderlayNetwork, datapath: datapath);
         _node = LabNode.Create(_underlay);
@@ -44,6 +43,11 @@ internal sealed class FabricNode : IDisposable
 
     /// <summary>Pairs of a flag and its value for the agent. They replace those that each benchmark has.</summary>
     public List<string> Options { get; }
+
+    public string Program { get; set; }
+
+    /// <summary>A command that is put before the agent's, and replaces itself with it.</summary>
+    public IReadOnlyList<string> Launcher { get; set; } = [];
 
     public LabUnderlay Underlay => _underlay;
 
@@ -75,7 +79,10 @@ internal sealed class FabricNode : IDisposable
     public FabricNode AddPeer() => new(this, _underlay.Datapath, null, Options);
 
     /// <summary>A folder for the files of some plugin's calls.</summary>
-    public string Calls(string plugin) => Directory.CreateDirectory(Path.Combine(_folder, "calls-" + plugin)).FullName;
+    public string Calls(string plugin) => NewFolder("calls-" + plugin);
+
+    /// <summary>A folder that is deleted with the node.</summary>
+    public string NewFolder(string name) => Directory.CreateDirectory(Path.Combine(_folder, name)).FullName;
 
     /// <summary>Starts the agent and returns once an ADD would be served.</summary>
     /// <returns>The time from starting the process until then.</returns>
@@ -104,7 +111,8 @@ internal sealed class FabricNode : IDisposable
             "--cni-socket", CniSocket, "--admin-socket", AdminSocket, "--health-address", "off", "--log-level", "warning", .. Options,
         ];
         var last = arguments.Chunk(2).Reverse().DistinctBy(option => option[0]);
-        _agent = new AgentProcess(_program, _node.Namespace.Name, last.SelectMany(option => option), LogPath);
+        // ip(8) mounts a new /sys, in which the agent looks up the underlay's MTU, and becomes the agent by exec.
+        _agent = new AgentProcess([.. Launcher, "ip", "netns", "exec", _node.Namespace.Name, Program, .. last.SelectMany(option => option)], LogPath);
     }
 
     public void ThrowIfAgentEnded()

@@ -1,61 +1,69 @@
-using System.Text.Json;
+using Fabric.Lab;
 
 namespace Fabric.Bench;
 
-/// <summary>What an agent holds in memory with 1,000 peers in the mesh and 250 pods of its own.</summary>
-/// <remarks>The peers are leases in the store, as their agents would write them; the agent under test gives them their CIDRs.</remarks>
+/// <summary>The working set of an agent with the chart's defaults while pods come and go: alone, and with 250 pods in a <see cref="LargeCluster"/>.</summary>
 internal static class MemoryBenchmark
 {
-    private static readonly int Peers = Scale.Of(1_000, 20);
-    private static readonly int Pods = Scale.Of(250, 5);
-    private const double Mebi = 1024 * 1024;
-    private static readonly TimeSpan MeshWithin = TimeSpan.FromMinutes(5);
+    private static readonly int Peers = Scale.Of(1_000, 200), Pods = Scale.Of(250, 2);
 
-    /// <summary>The agent has given back by then what only its start has needed.</summary>
-    private static readonly TimeSpan Settled = Scale.Seconds(20);
+    private static readonly TimeSpan ReplacementInterval = Scale.Seconds(3);
 
-    public static async Task RunAsync(Results results)
+    /// <param name="rounds">How many pods are replaced in each case.</param>
+    public static async Task RunAsync(Results results, int rounds)
     {
-        using var pods = new PodNamespaces();
-        using var fabric = new FabricNode();
-        fabric.StartAgent();
-        Row("agent resident memory, empty node, at its start");
-        await Task.Delay(Settled);
-        Row($"  {Settled.TotalSeconds} s later", goal: 90);
-        // An agent takes peers for dead that it has not heard of for some seconds, and these have no agents.
-        fabric.KillAgent();
-        fabric.StartAgent();
-        var settled = Task.Delay(Settled);
-        await new MadeUpPeers(Peers).WriteAsync(fabric.ClusterFile, generation: 0);
-        var waited = TimeProvider.System.GetTimestamp();
-        while (PeersOf(fabric) is var there && there < Peers)
+        if (KubernetesCluster.Missing is { } missing)
         {
-            fabric.ThrowIfAgentEnded();
-            if (TimeProvider.System.GetElapsedTime(waited) > MeshWithin)
-                throw new InvalidOperationException($"after {MeshWithin.TotalSeconds:0} s the mesh has {there} of {Peers} peers");
-            await Task.Delay(1000);
+            Results.Progress($"memory: skipped, {missing}");
+            return;
         }
-        Results.Progress($"{Peers:n0} peers after {TimeProvider.System.GetElapsedTime(waited).TotalSeconds:0.0} s");
-        Row($"  with {Peers:n0} peers");
-        for (var i = 0; i < Pods; i++)
-            fabric.Cni.Add($"pod{i}", pods.Take());
-        await settled;
-        Row($"  with {Peers:n0} peers and {Pods} pods", goal: 160);
-        results.Add(new ResultRow("    not in mapped files", "MiB", fabric.Agent.AnonymousBytes / Mebi, null, null, "", null));
-        results.Add(new ResultRow("  the most that it ever was", "MiB", fabric.Agent.PeakResidentBytes / Mebi, null, null, "", null));
-
-        void Row(string measure, double? goal = null) =>
-            results.Add(new ResultRow(measure, "MiB", fabric.Agent.ResidentBytes / Mebi, null, null, "", goal));
+        await MeasureEmptyNodeAsync(results, rounds);
+        await MeasureFullNodeAsync(results, rounds);
     }
 
-    private static int PeersOf(FabricNode fabric)
+    private static async Task MeasureEmptyNodeAsync(Results results, int rounds)
     {
-        var output = Path.Combine(fabric.Calls("mesh"), "out");
-        var (exitCode, _) = ChildProcess.Run(Binaries.Cli, new Dictionary<string, string> { ["HOME"] = "/root" }, "/dev/null", output,
-            "--admin-socket", fabric.AdminSocket, "mesh", "--output", "json");
-        if (exitCode != 0)
-            throw new InvalidOperationException($"fabric mesh ended with {exitCode}");
-        using var mesh = JsonDocument.Parse(File.ReadAllText(output));
-        return mesh.RootElement.GetProperty("peers").GetArrayLength();
+        using var node = new FabricNode();
+        await using var cluster = new KubernetesCluster(node.Underlay);
+        cluster.Install();
+        cluster.Register(node, "alone");
+        node.StartAgent();
+        var steadySince = await ReplacePodsAsync(cluster, node, podCount: 1, rounds);
+        cluster.MemoryOf(node).Report(results, "one pod, no peers", steadySince, goal: 90);
+    }
+
+    private static async Task MeasureFullNodeAsync(Results results, int rounds)
+    {
+        await using var cluster = new LargeCluster(new ClusterLayout(Peers));
+        await cluster.StartAsync();
+        cluster.StandIns.AddNodes();
+        cluster.Client.LaunchAgent();
+        await Waiting.UntilAsync(() => cluster.ReachesAll(cluster.Client) && cluster.Client.IsReady, "the node reaches all", TimeSpan.FromSeconds(1));
+        var steadySince = await ReplacePodsAsync(cluster.ControlPlane, cluster.Client, Pods, rounds);
+        cluster.ControlPlane.MemoryOf(cluster.Client).Report(results, $"{Pods} pods, {LargeCluster.PeersOf(cluster.Client):n0} peers", steadySince, goal: 160);
+    }
+
+    /// <summary>Fills the node, and then replaces its oldest pod again and again.</summary>
+    /// <returns>When the first third of the replacements, the warm-up, ended.</returns>
+    private static async Task<DateTimeOffset> ReplacePodsAsync(KubernetesCluster cluster, FabricNode node, int podCount, int rounds)
+    {
+        var sandboxes = new List<LabNamespace>();
+        Results.Progress($"  adding pods: {podCount}");
+        while (sandboxes.Count < podCount)
+            AddPod();
+
+        Results.Progress($"  replacing pods for {(rounds * ReplacementInterval).TotalSeconds:0} s");
+        var began = DateTimeOffset.UtcNow;
+        using var timer = new PeriodicTimer(ReplacementInterval);
+        for (var oldest = 0; oldest < rounds; oldest++)
+        {
+            cluster.DeletePod(node, $"pod-{oldest}", sandboxes[oldest]);
+            AddPod();
+            KubernetesCluster.Scrape(node);
+            await timer.WaitForNextTickAsync();
+        }
+        return began + (DateTimeOffset.UtcNow - began) / 3;
+
+        void AddPod() => sandboxes.Add(cluster.AddPod(node, $"pod-{sandboxes.Count}", ClusterLayout.AppName(0)).Sandbox);
     }
 }

@@ -53,7 +53,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("recovery", true, results => RecoveryBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
     ("mesh", true, MeshBenchmark.RunAsync),
     ("cluster", true, results => LargeClusterBenchmark.RunAsync(results, nodes, rounds)),
-    ("memory", true, MemoryBenchmark.RunAsync),
+    ("memory", true, results => MemoryBenchmark.RunAsync(results, rounds)),
     ("churn", true, ChurnBenchmark.RunAsync),
     ("compare", true, results => build is null
         ? Task.FromException(new ArgumentException("compare needs --build FOLDER, where the other build's fabric-node and fabric-cni are"))

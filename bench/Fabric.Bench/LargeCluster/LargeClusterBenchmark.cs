@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Fabric.Lab;
 
 namespace Fabric.Bench;
 
@@ -7,7 +6,6 @@ namespace Fabric.Bench;
 internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluster, int rounds)
 {
     private const int Allowed = 0, Denied = 1, Relabelled = 2;
-    private const double Mebi = 1024 * 1024;
 
     /// <summary>How many other pods change their label with each one that is measured.</summary>
     private const int OtherChanges = 4;
@@ -26,7 +24,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
 
     public static async Task RunAsync(Results results, int[] sizes, int rounds)
     {
-        if (LabKubernetes.Missing is { } missing)
+        if (KubernetesCluster.Missing is { } missing)
         {
             Results.Progress($"cluster: skipped, {missing}");
             return;
@@ -42,10 +40,10 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     private async Task MeasureAsync()
     {
         await JoinAsync();
-        cluster.Server.Apply(ObjectManifests.Policy(LargeCluster.Namespace, "server", ClusterLayout.AppName(0), "allowed", ClusterLayout.TeamName(0)));
-        var (server, address) = cluster.AddPod(cluster.Client, "server", ClusterLayout.AppName(0));
-        using var traffic = new DatagramStream(server, address, cluster.AddPod(cluster.Leader, "allowed", "allowed").Sandbox,
-            cluster.AddPod(cluster.Member, "denied", "denied").Sandbox, cluster.AddPod(cluster.Leader, "relabelled", "denied").Sandbox);
+        cluster.Server.Apply(ObjectManifests.Policy(KubernetesCluster.Namespace, "server", ClusterLayout.AppName(0), "allowed", ClusterLayout.TeamName(0)));
+        var (server, address) = cluster.ControlPlane.AddPod(cluster.Client, "server", ClusterLayout.AppName(0));
+        using var traffic = new DatagramStream(server, address, cluster.ControlPlane.AddPod(cluster.Leader, "allowed", "allowed").Sandbox,
+            cluster.ControlPlane.AddPod(cluster.Member, "denied", "denied").Sandbox, cluster.ControlPlane.AddPod(cluster.Leader, "relabelled", "denied").Sandbox);
         cluster.StandIns.Subscribe(LargeCluster.AddressOf(cluster.Member));
         await Waiting.UntilAsync(() => traffic.ReceivedFrom(Allowed) > 0 && cluster.StandIns.AreServed, "all subscriptions are served");
         traffic.IsPaused = true;
@@ -61,11 +59,12 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     {
         Results.Progress("  the stand-ins join");
         cluster.StandIns.AddNodes();
-        var joined = await Waiting.UntilAsync(() => ReachesAll(cluster.Leader) && ReachesAll(cluster.Member), "all nodes have joined", TimeSpan.FromSeconds(1));
+        var joined = await Waiting.UntilAsync(
+            () => cluster.ReachesAll(cluster.Leader) && cluster.ReachesAll(cluster.Member), "all nodes have joined", TimeSpan.FromSeconds(1));
         Add("all join at once, until the members reach all", "s", joined.TotalSeconds);
         await Task.Delay(Scale.Seconds(10));
         cluster.Client.LaunchAgent();
-        await Waiting.UntilAsync(() => ReachesAll(cluster.Client), "the new node reaches all", TimeSpan.FromMilliseconds(500));
+        await Waiting.UntilAsync(() => cluster.ReachesAll(cluster.Client), "the new node reaches all", TimeSpan.FromMilliseconds(500));
         Add("a new node, from its start until it reaches all", "s", Stopwatch.GetElapsedTime(cluster.Client.Agent.StartedAt).TotalSeconds, 10);
         Add("  its processor time for that", "s", cluster.Client.Agent.ProcessorTime.TotalSeconds);
         await ReadyAsync(cluster.Client);
@@ -80,8 +79,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
         await Task.Delay(rest);
         foreach (var (index, (role, node)) in Agents.Index())
         {
-            Add($"{role}: memory at rest", "MiB", node.Agent.ResidentBytes / Mebi, node == cluster.Client ? 300 : 600);
-            Add("  the most that it ever was", "MiB", node.Agent.PeakResidentBytes / Mebi);
+            cluster.ControlPlane.MemoryOf(node).Report(results, Measure($"{role} at rest"), since, node == cluster.Client ? 300 : 600);
             Add("  processor time at rest", "ms/s", (node.Agent.ProcessorTime - before[index]).TotalMilliseconds / rest.TotalSeconds);
             Add("  connections with other agents", "", LargeCluster.ConnectionsOf(node));
         }
@@ -108,7 +106,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     private async Task<TimeSpan> AllowAsync(DatagramStream traffic)
     {
         var (began, before) = (Stopwatch.GetTimestamp(), traffic.ReceivedFrom(Relabelled));
-        await cluster.LabelAsync(LargeCluster.Namespace, "relabelled", "allowed");
+        await cluster.LabelAsync(KubernetesCluster.Namespace, "relabelled", "allowed");
         await Waiting.UntilAsync(() => traffic.ReceivedFrom(Relabelled) > before, "the pod is allowed", Often);
         return Stopwatch.GetElapsedTime(began);
     }
@@ -117,7 +115,7 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     private async Task DenyAsync(DatagramStream traffic)
     {
         const int Without = 20;
-        await cluster.LabelAsync(LargeCluster.Namespace, "relabelled", "denied");
+        await cluster.LabelAsync(KubernetesCluster.Namespace, "relabelled", "denied");
         var (relabelled, allowed) = (-1L, 0L);
         await Waiting.UntilAsync(() =>
         {
@@ -177,12 +175,6 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
 
     /// <summary>Asks rarely, because the processors are busy.</summary>
     private static Task<TimeSpan> ReadyAsync(FabricNode node) => Waiting.UntilAsync(() => node.IsReady, "the agent is ready", TimeSpan.FromMilliseconds(250));
-
-    private bool ReachesAll(FabricNode node)
-    {
-        node.ThrowIfAgentEnded();
-        return LargeCluster.PeersOf(node) >= cluster.Layout.Nodes;
-    }
 
     private string Measure(string what) => what.StartsWith(' ') ? what : $"{cluster.Layout.Nodes:n0} nodes: {what}";
 
