@@ -1,50 +1,39 @@
-using System.Globalization;
+using System.Runtime.InteropServices;
 
 namespace Fabric.Linux.Tests;
 
 public sealed class ProcessMemoryTests
 {
-    [Fact]
-    public void Only_resident_pages_of_files_that_nobody_has_written_are_given_back()
-    {
-        string[] smaps =
-        [
-            .. Mapping("7f0000000000-7f0000003000", "r-xp", "/usr/lib/libc.so.6", resident: 8, written: 0),
-            // Relocated while it was loaded.
-            .. Mapping("7f0000003000-7f0000004000", "r--p", "/usr/lib/libc.so.6", resident: 4, written: 4),
-            .. Mapping("7f0000004000-7f0000005000", "rw-p", "/usr/lib/libc.so.6", resident: 4, written: 0),
-            .. Mapping("7f0000005000-7f0000006000", "r--s", "/opt/fabric node/fabric-node", resident: 4, written: 0),
-            .. Mapping("7f0000006000-7f0000007000", "r--s", "/opt/fabric node/fabric-node", resident: 0, written: 0),
-            .. Mapping("7f0000007000-7f0000008000", "r-xs", "/memfd:doublemapper (deleted)", resident: 4, written: 0),
-            .. Mapping("7f0000008000-7f0000009000", "r--p", "", resident: 4, written: 0),
-            .. Mapping("7ffe00000000-7ffe00002000", "r-xp", "[vdso]", resident: 4, written: 0),
-        ];
-
-        Assert.Equal(["7f0000000000-7f0000003000", "7f0000005000-7f0000006000"], ProcessMemory.UnwrittenFiles(smaps));
-    }
+    /// <summary>Below the size for which malloc(3) makes a mapping of its own.</summary>
+    private const int BlockBytes = 64 * 1024;
 
     [Fact]
-    public async Task This_process_goes_on_with_less_memory_of_files()
+    public async Task Freed_blocks_between_used_ones_go_back_to_the_kernel()
     {
-        var before = ResidentFileKilobytes();
-        await ProcessMemory.ReleaseAsync(new Hurried(), CancellationToken.None);
-        Assert.InRange(ResidentFileKilobytes(), 1, before - 1);
+        var pairs = Enumerable.Range(0, 100).Select(_ => (Freed: Allocate(), Used: Allocate())).ToList();
+        pairs.ForEach(pair => Marshal.FreeHGlobal(pair.Freed));
+        Assert.InRange(pairs.Count(pair => IsResident(pair.Freed)), 75, 100);
+
+        await ProcessMemory.ReleaseAsync(TimeProvider.System, CancellationToken.None);
+
+        // The runtime may have reused some.
+        Assert.InRange(pairs.Count(pair => IsResident(pair.Freed)), 0, 25);
+        pairs.ForEach(pair => Marshal.FreeHGlobal(pair.Used));
     }
 
-    private static long ResidentFileKilobytes() => long.Parse(
-        File.ReadLines("/proc/self/status").Single(line => line.StartsWith("RssFile:", StringComparison.Ordinal))[8..].Trim().Split(' ')[0],
-        CultureInfo.InvariantCulture);
-
-    private static string[] Mapping(string range, string permissions, string path, int resident, int written) =>
-    [
-        $"{range} {permissions} 00028000 fe:00 1048612                    {path}", "Size:                 12 kB", "KernelPageSize:        4 kB",
-        $"Rss:         {resident,12} kB", "Private_Dirty:         0 kB", $"Anonymous:   {written,12} kB", "VmFlags: rd ex mr mw me sd",
-    ];
-
-    /// <summary>A clock on which every delay is over at once.</summary>
-    private sealed class Hurried : TimeProvider
+    private static nint Allocate()
     {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, TimeSpan.Zero, period);
+        var block = Marshal.AllocHGlobal(BlockBytes);
+        Marshal.WriteByte(block, BlockBytes / 2, 1);
+        return block;
+    }
+
+    /// <summary>Bit 63 of the entry for the block's middle page (proc_pid_pagemap(5)).</summary>
+    private static bool IsResident(nint block)
+    {
+        using var pages = File.OpenHandle("/proc/self/pagemap");
+        var entry = new byte[sizeof(long)];
+        RandomAccess.Read(pages, entry, (block + BlockBytes / 2) / Environment.SystemPageSize * sizeof(long));
+        return BitConverter.ToInt64(entry) < 0;
     }
 }

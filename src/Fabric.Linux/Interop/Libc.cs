@@ -124,13 +124,8 @@ internal static unsafe partial class Libc
         [FieldOffset(140)] public uint DeviceMinor;
     }
 
-    public const int AdviseDontNeed = 4;
-
     [LibraryImport("libc", EntryPoint = "execv", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Execute(string path, string?[] arguments);
-
-    [LibraryImport("libc", EntryPoint = "madvise", SetLastError = true)]
-    public static partial int Advise(nint address, nuint length, int advice);
 
     /// <summary>Only glibc has it.</summary>
     [LibraryImport("libc", EntryPoint = "malloc_trim")]

@@ -4,9 +4,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>
-/// Gives back memory that nothing uses any more: a third of all that the agent has after its start, and later what much work at once has left.
-/// </summary>
+/// <summary>Returns free heap memory to the kernel: after the start, and after a burst of work.</summary>
 internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
 {
     /// <summary>By then, an agent has joined the others.</summary>
