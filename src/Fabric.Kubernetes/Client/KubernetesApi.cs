@@ -166,7 +166,11 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
 
     private static Func<Stream, CancellationToken, Task<T>> Read<T>(ResourceKind<T> kind)
         where T : class, IApiObject => async (stream, token) =>
-            await JsonSerializer.DeserializeAsync(stream, kind.Json, token) ?? throw new JsonException("the object is null");
+        {
+            // One call of DeserializeAsync would give the native agent its state machine for every type of every JSON context.
+            using var answer = await JsonDocument.ParseAsync(stream, default, token);
+            return answer.Deserialize(kind.Json) ?? throw new JsonException("the object is null");
+        };
 
     /// <summary>The object as JSON, with the kind and version that every object in a request names.</summary>
     private static Func<HttpContent> Body<T>(ResourceKind<T> kind, T o)
