@@ -55,16 +55,16 @@ public sealed class AgentProcess : IDisposable
     /// <summary>SIGSTOP: it does nothing until <see cref="Resume"/>, and does not know of it afterwards.</summary>
     public void Pause()
     {
-        LabCommand.Run("kill", "-STOP", Pid.ToString(CultureInfo.InvariantCulture));
+        Signal("STOP");
         LabWait.Until(() => LabCommand.Run("ps", "-L", "-o", "state=", "-p", $"{Pid}").All(state => state is 'T' or '\n'), "all threads have stopped");
     }
 
-    public void Resume() => LabCommand.Run("kill", "-CONT", Pid.ToString(CultureInfo.InvariantCulture));
+    public void Resume() => Signal("CONT");
 
     /// <summary>SIGTERM, and waits until it is gone. Returns its exit code.</summary>
     public int Terminate()
     {
-        LabCommand.Run("kill", "-TERM", Pid.ToString(CultureInfo.InvariantCulture));
+        Signal("TERM");
         return WaitForExit();
     }
 
@@ -72,6 +72,16 @@ public sealed class AgentProcess : IDisposable
     public int WaitForExit() => _process.WaitForExit(TimeSpan.FromSeconds(30))
         ? _process.ExitCode
         : throw new InvalidOperationException($"agent {Pid} did not end within 30 s");
+
+    private void Signal(string name)
+    {
+        if (_process.HasExited)
+        {
+            var cause = _process.ExitCode > 128 ? $"by signal {_process.ExitCode - 128}" : $"with status {_process.ExitCode}";
+            throw new InvalidOperationException($"agent {Pid} ended {cause} at {_process.ExitTime.ToUniversalTime():O}, before SIG{name}");
+        }
+        LabCommand.Run("kill", $"-{name}", Pid.ToString(CultureInfo.InvariantCulture));
+    }
 
     private void KillAtExit(object? sender, EventArgs e) => Kill();
 
