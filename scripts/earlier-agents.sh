@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . scripts/step.sh
 
 # The newest first.
-releases=(4a22366a 1709fa84)
+releases=(aa927ab3 4a22366a 1709fa84)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fabric/agents
 format_file=src/Fabric.Messages/Entities/FormatLevel.cs
 
@@ -21,13 +21,13 @@ commit_of() {
 
 newest_format() { sed -n 's/.* Newest = \([0-9]*\);/\1/p'; }
 
-# build_agent COMMIT: builds the agent into the cache, unless it is there.
+# build_agent COMMIT: builds the agent into the cache, unless it is there. Native code would take far longer, and has the same formats and protocols.
 build_agent() (
   if [ -x "$cache/$1/fabric-node" ]; then exit 0; fi
   tree=$(mktemp -d)
   trap 'rm -rf "$tree"' EXIT
   git archive "$1" | tar -x -C "$tree"
-  step "building the agent of ${1:0:8}" make -C "$tree" RunAnalyzers=false out/fabric-node >&2
+  step "building the agent of ${1:0:8}" make -C "$tree" RunAnalyzers=false NATIVE=0 out/fabric-node >&2
   install -D -m 755 "$tree/out/fabric-node" "$cache/$1/fabric-node"
 )
 
