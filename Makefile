@@ -12,6 +12,7 @@ export RunAnalyzers ?= false
 
 SECONDS ?= 60
 STEP := scripts/step
+DOTNET := scripts/compile
 
 # "make build ARCH=arm64", and image and package likewise, build for that architecture, in a folder of its own.
 ARCH ?= amd64
@@ -39,7 +40,8 @@ SHARED := src/Fabric.Messages src/Fabric.Actors src/Fabric.Kubernetes src/Fabric
 PUBLISH := -c Release -v q --nologo $(TARGET) --self-contained false -p:PublishDocumentationFiles=false \
   -p:AppHostRelativeDotNet=dotnet '-p:AppHostDotNetSearch="AppRelative;EnvironmentVariable;Global"'
 # The agent is native code, which takes minutes to compile. NATIVE=0 builds it sooner, for the .NET runtime, on which it is slower and larger.
-export NATIVE ?= $(if $(FEATURE),0,1)
+# make test chooses that by default.
+NATIVE ?= 1
 AGENT := $(if $(filter 0,$(NATIVE)),$(PUBLISH) -p:NativeAgent=false,-c Release -v q --nologo $(TARGET))
 
 .PHONY: help
@@ -56,10 +58,12 @@ NODE_PACKAGES = nodes $(if $(K8S),containerd bgp) $(if $(filter etcd,$(STORE)),e
 node-deps:
 	@scripts/install-dependencies.sh build $(NODE_PACKAGES)
 
+# The native compiler uses one processor most of the time, so the other programs and the targets in BESIDE_AGENT are built meanwhile.
 .PHONY: build
 build: ## Build out/fabric-cni, out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: in out/arm64; NATIVE=0: a slower agent, sooner)
 	@$(if $(filter arm64,$(ARCH)),scripts/install-dependencies.sh arm64)
-	@$(MAKE) --no-print-directory -s $(BINARIES)
+	@$(MAKE) --no-print-directory -s $(OUT)/.agent-assemblies
+	@printf '%s\n' $(OUT)/fabric-node '$(filter-out %-node,$(BINARIES) $(BESIDE_AGENT))' | STEP_LINES=1 xargs -L 1 -P 2 $(MAKE) --no-print-directory -s
 
 out/.commit: FORCE
 	@mkdir -p $(@D); commit=$$(git rev-parse HEAD 2>/dev/null); [ -e $@ ] && [ "$$(cat $@)" = "$$commit" ] || echo "$$commit" >$@
@@ -75,21 +79,27 @@ FORCE:
 
 $(OUT)/fabric-cni: $(call sources,src/Fabric.Cni src/Fabric.Messages) $(COMMON) $(COMMIT)
 	@scripts/install-dependencies.sh build
-	@$(STEP) 'building $@ (native, static)' dotnet publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
+	@$(STEP) 'building $@ (native, static)' $(DOTNET) publish src/Fabric.Cni -c Release -v q --nologo $(TARGET) -o $(OUT)/.fabric-cni
 	@install -m 755 $(OUT)/.fabric-cni/fabric-cni $@
 
-$(OUT)/fabric-node: $(call sources,src/Fabric.Node src/Fabric.Agent src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) $(OUT)/.native Makefile
+$(OUT)/.agent-assemblies: $(call sources,src/Fabric.Node src/Fabric.Agent src/Fabric.Datapath src/Fabric.Remoting $(SHARED)) $(COMMON) $(COMMIT) $(OUT)/.native Makefile
 	@scripts/install-dependencies.sh build
-	@$(STEP) 'building $@' dotnet publish src/Fabric.Node $(AGENT) -o $(OUT)/.fabric-node
+	@$(STEP) 'compiling the agent' $(DOTNET) build src/Fabric.Node $(AGENT)
+	@touch $@
+
+# This writes to no other project's folders.
+$(OUT)/fabric-node: $(OUT)/.agent-assemblies
+	@rm -rf $(OUT)/.fabric-node
+	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.Node $(AGENT) --no-restore -p:BuildProjectReferences=false -o $(OUT)/.fabric-node
 	@install -m 755 $(OUT)/.fabric-node/fabric-node $@
 
 $(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
-	@$(STEP) 'building $@' dotnet publish src/Fabric.Cli $(PUBLISH) -o $(OUT)/.fabric
+	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.Cli $(PUBLISH) -o $(OUT)/.fabric
 	@install -m 755 $(OUT)/.fabric/fabric $@
 	@ln -sf fabric $(OUT)/kubectl-fabric
 
 $(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
-	@$(STEP) 'building $@' dotnet publish src/Fabric.Ui $(PUBLISH) -o $(OUT)/.fabric-ui
+	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.Ui $(PUBLISH) -o $(OUT)/.fabric-ui
 	@install -m 755 $(OUT)/.fabric-ui/fabric-ui $@
 
 test test-all: RunAnalyzers = true
@@ -121,7 +131,7 @@ soak: ## Simulate with new seeds for SECONDS=60, or with MILLIONS=100 ask about 
 
 .PHONY: bench
 bench: node-deps build ## Run the benchmarks and print their tables (ONLY=attach runs one; KERNEL=1: on the kernel datapath)
-	@$(STEP) 'building the benchmarks' dotnet build bench/Fabric.Bench -c Release -v q --nologo
+	@$(STEP) 'building the benchmarks' $(DOTNET) build bench/Fabric.Bench -c Release -v q --nologo
 	@$(if $(KERNEL),scripts/test-kernel.sh,KUBEBUILDER_ASSETS=$$(scripts/install-kubernetes.sh)) dotnet bench/Fabric.Bench/bin/Release/net10.0/Fabric.Bench.dll $(or $(ONLY),all)
 
 .PHONY: picture
@@ -138,7 +148,7 @@ DEMO := tests/Fabric.Demo/bin/Release/net10.0/Fabric.Demo.dll
 # To find out by itself that nothing has changed takes dotnet several seconds. It leaves a file as it is that would be the same.
 $(DEMO): $(call sources,tests/Fabric.Demo tests/Fabric.Lab tests/Fabric.KubernetesApi $(SHARED)) $(wildcard tests/Fabric.Lab/*.proto) \
   tests/Fabric.Node.Tests/Endpoints/AdminClient.cs tests/Directory.Build.props $(COMMON)
-	@$(STEP) 'building the demo' dotnet build tests/Fabric.Demo -c Release -v q --nologo
+	@$(STEP) 'building the demo' $(DOTNET) build tests/Fabric.Demo -c Release -v q --nologo
 	@touch $@
 
 # In a guest, compiling at run time would cost more than compiling ahead. A demo that is kept offers the web UI.
@@ -183,8 +193,12 @@ manifests: ## Render the manifests in k8s/ from the Helm chart (installs Helm an
 	@scripts/manifests.sh
 
 .PHONY: image
-image: build ## Build the OCI images out/fabric{,-ovs,-frr}-image.tar (IMAGE=, OVS_IMAGE=, FRR_IMAGE= name them), and their SBOMs
+image: ## Build the OCI images out/fabric{,-ovs,-frr}-image.tar (IMAGE=, OVS_IMAGE=, FRR_IMAGE= name them), and their SBOMs
+	@$(MAKE) --no-print-directory build BESIDE_AGENT=daemon-images
 	@scripts/image.sh $(ARCH)
+
+.PHONY: daemon-images
+daemon-images:
 	@scripts/ovs-image.sh $(ARCH)
 	@scripts/frr-image.sh $(ARCH)
 

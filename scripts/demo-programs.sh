@@ -17,6 +17,6 @@ cat >out/demo/demo.slnf <<'END'
 {"solution": {"path": "../../Fabric.sln", "projects": [
   "src/Fabric.Node/Fabric.Node.csproj", "src/Fabric.Cli/Fabric.Cli.csproj", "src/Fabric.Cni/Fabric.Cni.csproj", "tests/Fabric.Demo/Fabric.Demo.csproj"]}}
 END
-step 'building the agent, the CLI and the demo' dotnet build out/demo/demo.slnf -c Release -v q
+step 'building the agent, the CLI and the demo' scripts/compile build out/demo/demo.slnf -c Release -v q
 cp -a src/Fabric.{Cli,Node}/bin/Release/net10.0/linux-x64/. --remove-destination out/demo/
 wait "$installation"

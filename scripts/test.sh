@@ -18,7 +18,7 @@ runner=tests/Fabric.TestRunner
 assembly=$runner/bin/Release/net10.0/Fabric.TestRunner.dll
 if [ ! -e "$assembly" ] || [ -n "$(find "$runner" \( -name bin -o -name obj \) -prune -o -type f -newer "$assembly" -print)" ]; then
   scripts/install-dependencies.sh build >&2
-  step 'building the test runner' dotnet build "$runner" -c Release -v q >&2
+  step 'building the test runner' scripts/compile build "$runner" -c Release -v q >&2
   touch "$assembly"
 fi
 # A copy runs, because the build of the solution may replace the assembly.

@@ -7,6 +7,6 @@ agents=$(scripts/earlier-agents.sh "$from")
 while IFS= read -r variable; do export "$variable"; done <<VARIABLES
 $agents
 VARIABLES
-scripts/step 'building the tests' dotnet build tests/Fabric.EndToEnd -c Release -v q --nologo
+scripts/step 'building the tests' env NATIVE="${NATIVE:-1}" scripts/compile build tests/Fabric.EndToEnd -c Release -v q --nologo
 dotnet test --nologo \
   tests/Fabric.EndToEnd/bin/Release/net10.0/Fabric.EndToEnd.dll --filter 'FullyQualifiedName~UpgradeTests|FullyQualifiedName~The_last_release'

@@ -1,4 +1,4 @@
-# make test for each pull request, and every shard of make test-all at night.
+# make test and the shard native for each pull request, and every shard of make test-all at night.
 name: test
 
 on:
@@ -42,6 +42,22 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: quick
+          path: TestResults
+
+  native:
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    container: *debian
+    steps:
+      - *packages
+      - *checkout
+      - uses: ./.github/actions/setup
+      - run: make test-all SHARD=native
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: native
           path: TestResults
 
   # Builds the cached tools once for all shards, and lists the shards.

@@ -10,6 +10,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     private static readonly TimeSpan FormedWithin = TimeSpan.FromSeconds(90);
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task One_agent_answers_for_all_and_names_one_that_was_killed() => lab.TestAsync(async () =>
     {
         await WaitForMembersAsync(3);

@@ -12,6 +12,7 @@ public sealed class CniLabFixture : ICollectionFixture<CniLab>;
 /// <summary>ADD with the real binary, the real agent, the real kernel and a real Open vSwitch.</summary>
 [Collection(nameof(CniLab))]
 [Trait("Feature", "cni")]
+[Trait("Shard", "native")]
 public sealed class CniAddTests(CniLab lab)
 {
     [SkippableFact]

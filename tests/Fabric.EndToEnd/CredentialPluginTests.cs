@@ -27,6 +27,7 @@ public sealed class CredentialPluginLab() : KubernetesLab(1, isStore: true)
 public sealed class CredentialPluginTests(CredentialPluginLab lab) : IClassFixture<CredentialPluginLab>
 {
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task The_agent_joins_with_the_plugins_token() => lab.TestAsync(async () =>
     {
         using var client = await lab.First.AddPodAsync();

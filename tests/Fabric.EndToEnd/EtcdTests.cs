@@ -10,6 +10,7 @@ public sealed class EtcdTests(EtcdLab lab) : IClassFixture<EtcdLab>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Pods_of_two_nodes_reach_each_other() => lab.TestAsync(async () =>
     {
         using var here = await lab.First.AddPodAsync();

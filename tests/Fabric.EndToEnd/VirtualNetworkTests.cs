@@ -15,6 +15,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
 
     [SkippableFact]
     [Trait("Tier", "all")]
+    [Trait("Shard", "native")]
     public Task Pods_with_equal_addresses_in_two_networks_reach_only_their_own_network() => lab.TestAsync(async () =>
     {
         await CreateAsync("blue", "10.9.0.0/24");

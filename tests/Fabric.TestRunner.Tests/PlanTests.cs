@@ -15,7 +15,7 @@ public sealed class PlanTests
     [Fact]
     public void Every_class_is_in_a_shard_and_in_at_most_one_for_each_kernel_and_release() => Assert.All(AllClasses, found =>
     {
-        var systems = JobsWith(s_shards, found.Project, found.Class).Select(job => (job.Kernel, job.Release)).ToList();
+        var systems = JobsWith(s_shards.Except([Shards.Native]), found.Project, found.Class).Select(job => (job.Kernel, job.Release)).ToList();
         Assert.Contains(systems, system => system.Release is null);
         Assert.Distinct(systems);
     });
@@ -52,13 +52,21 @@ public sealed class PlanTests
         found => Assert.True(found.Features.Any(), $"{found.FullName}: add the trait Feature on the line above the class"));
 
     [Fact]
+    public void Every_feature_has_a_test_in_the_shard_native() => Assert.Empty(Features.Names(s_checkout).Except(
+        from job in Shards.Native.Jobs
+        from found in s_checkout.ClassesOf(job.Project)
+        where found.Files.Any(file => s_checkout.TextOf(file).Contains("""[Trait("Shard", "native")]""", StringComparison.Ordinal))
+        from feature in found.Features
+        select feature));
+
+    [Fact]
     public void No_shard_has_a_budget_of_more_than_20_minutes() => Assert.All(s_shards, shard => Assert.InRange(shard.Budget.TotalMinutes, 1, 20));
 
     [Fact]
-    public void The_quick_tier_needs_neither_User_Mode_Linux_nor_images() => Assert.All(QuickTier.Of(s_checkout).SelectMany(part => part.Jobs), job =>
+    public void The_quick_tier_needs_no_User_Mode_Linux_images_or_browser() => Assert.All(QuickTier.Of(s_checkout).SelectMany(part => part.Jobs), job =>
     {
         Assert.NotEqual(Kernel.Uml, job.Kernel);
-        Assert.False(job.Needs.HasFlag(Needs.Images));
+        Assert.Equal(Needs.None, job.Needs & (Needs.Images | Needs.Browser));
     });
 
     [Fact]
@@ -89,7 +97,7 @@ public sealed class PlanTests
     public void A_filtered_shard_is_no_shard() => Assert.Empty(new Request(IsFull: true, null, [], "Name~x").Select(s_checkout, s_shards).Intersect(s_shards));
 
     [Theory]
-    [InlineData(true, null, "kernel", "no shard or project 'kernel', but kernel-cluster")]
+    [InlineData(true, null, "kernel", "no shard or project 'kernel', but native, kernel-cluster")]
     [InlineData(false, "BGP", null, "no feature 'BGP', but bgp")]
     [InlineData(true, "bgp", null, "with make test,")]
     public void An_unknown_name_is_refused_with_the_known_ones(bool isFull, string? feature, string? name, string message) => Assert.Contains(message,

@@ -10,6 +10,7 @@ public sealed class DryRunLab() : EndToEndLab(1, ("cluster-cidr", "10.244.0.0/16
 public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
 {
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task The_running_version_would_change_nothing() => lab.TestAsync(async () =>
     {
         using var pod = await lab.First.AddPodAsync(ipv6: true);

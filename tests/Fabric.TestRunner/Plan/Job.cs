@@ -64,6 +64,7 @@ internal enum Needs
     Package = 64,
     EarlierAgents = 128,
     Arm64 = 256,
+    Browser = 512,
     Programs = Plugin | Agent | Cli,
 }
 

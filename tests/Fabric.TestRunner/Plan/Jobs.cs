@@ -25,7 +25,7 @@ internal static class Jobs
         "tests/Fabric.Tidy" => Needs.Solution,
         "tests/Fabric.Cni.Tests" => Needs.Plugin,
         "tests/Fabric.Cli.Tests" => Needs.Cli,
-        "tests/Fabric.Browser" => Needs.Programs | Needs.Ui,
+        "tests/Fabric.Browser" => Needs.Programs | Needs.Ui | Needs.Browser,
         EndToEnd or KernelTests => Needs.Programs,
         _ => Needs.None,
     };

@@ -33,10 +33,14 @@ internal static class Shards
         ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Trace", "Cause", "Verify"]),
     ];
 
+    /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out code that is needed.</summary>
+    public static Part Native { get; } = new("native", Minutes(10), OnHost(EndToEnd).Where("Shard=native"), InGuest(KernelTests).Where("Shard=native"));
+
     public static IReadOnlyList<Part> Of(Checkout checkout)
     {
         Part[] named =
         [
+            Native,
             new("kernel-cluster", Minutes(20), InGuest(EndToEnd, ClassSelection.Of(s_cluster)).Needing(Needs.Images)
                 with { KubernetesOption = "--control-plane" }),
             new("kernel-encryption", Minutes(15), InGuest(EndToEnd, new(s_encryption, ["*Image"])), InGuest(KernelTests, ClassSelection.Of("Encryption/*"))),
@@ -52,7 +56,8 @@ internal static class Shards
             .. Releases.KernelShards,
             .. EndToEndShards(),
             .. Releases.UserspaceShards,
-            new("benchmarks", Minutes(15), new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui, StartsGuest = true }),
+            new("benchmarks", Minutes(15),
+                new ProgramJob(Bench, Kernel.Host, "all", "--smallest") { Needs = Needs.Programs | Needs.Ui | Needs.Browser, StartsGuest = true }),
             new("kernel-benchmarks", Minutes(5), new ProgramJob(Bench, Kernel.Uml, "encryption", "--smallest") { Needs = Needs.Programs }),
             new("demos", Minutes(10), [.. ((string[][])[[], ["--kubernetes"], ["--compat"]])
                 .Select(arguments => new ProgramJob(Demo, Kernel.Host, arguments) { Needs = Needs.Programs })]),

@@ -5,7 +5,8 @@ using Fabric.Lab;
 namespace Fabric.TestRunner;
 
 /// <summary>Builds what the parts of a run need, one thing after the other: two builds at once would write the same files.</summary>
-internal sealed class Builder(Checkout checkout, string resultFolder)
+/// <param name="isNative">Whether the agent is native code, unless the variable NATIVE says otherwise.</param>
+internal sealed class Builder(Checkout checkout, string resultFolder, bool isNative)
 {
     private static readonly (Needs Needs, string Name, int Minutes, string[] Command)[] s_steps =
     [
@@ -21,6 +22,7 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
             "sh", "-c", "scripts/install-dependencies.sh arm64 emulator && \"$@\"", "sh",
             .. Make("ARCH=arm64", "RunAnalyzers=false", "out/arm64/.test-images", "out/arm64/.test-package"),
         ]),
+        (Needs.Browser, "the browser", 2, [Machine.Script("install-dependencies.sh"), "browser"]),
     ];
 
     /// <summary>Most parts wait for a build. Beside tests with their many threads, it would get a small share of the processors.</summary>
@@ -46,10 +48,9 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
             await File.WriteAllTextAsync(filter, JsonSerializer.Serialize(new { solution = new { path = solution, projects } }), cancellationToken);
             (solution, name) = (filter, "the tests");
         }
+        string[] build = [Machine.Script("compile"), "build", solution, "-c", "Release", "-v", "q", "-tl:off", "-clp:ErrorsOnly"];
         var began = Stopwatch.GetTimestamp();
-        var succeeded = await ChildProcess.SucceedsAsync(
-            [.. s_priority, Machine.Script("step"), $"building {name}", "dotnet", "build", solution, "-c", "Release", "-v", "q", "-tl:off", "-clp:ErrorsOnly"],
-            cancellationToken);
+        var succeeded = await ChildProcess.SucceedsAsync([.. s_priority, Machine.Script("step"), $"building {name}", .. build], cancellationToken);
         Timings.Add(new Timing($"compiling {name}", Stopwatch.GetElapsedTime(began), TimeSpan.FromMinutes(4)));
         return succeeded;
     }
@@ -57,12 +58,13 @@ internal sealed class Builder(Checkout checkout, string resultFolder)
     /// <summary>Builds the programs, images and packages. After a failure it goes on, so that the parts which do not need that one still run.</summary>
     public async Task BuildAsync(Needs needs, CancellationToken cancellationToken)
     {
+        var native = Environment.GetEnvironmentVariable("NATIVE") ?? (isNative ? "1" : "0");
         foreach (var (built, name, minutes, command) in s_steps.Where(step => needs.HasFlag(step.Needs)))
         {
             var began = Stopwatch.GetTimestamp();
             var succeeded = built == Needs.EarlierAgents
                 ? await BuildEarlierAgentsAsync([.. s_priority, .. command], cancellationToken)
-                : await ChildProcess.SucceedsAsync([.. s_priority, .. command], cancellationToken);
+                : await ChildProcess.SucceedsAsync([.. s_priority, "env", $"NATIVE={native}", .. command], cancellationToken);
             Timings.Add(new Timing($"building {name}", Stopwatch.GetElapsedTime(began), TimeSpan.FromMinutes(minutes)));
             _built[built].SetResult(succeeded);
         }

@@ -22,7 +22,7 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
     /// <param name="withSlowTools">Also those that only tests with the trait Tier=all use.</param>
     public static async Task<Machine?> PrepareAsync(bool withSlowTools, CancellationToken cancellationToken)
     {
-        if (!await ChildProcess.SucceedsAsync([Script("install-dependencies.sh")], cancellationToken))
+        if (!await ChildProcess.SucceedsAsync([Script("install-dependencies.sh"), "build", "nodes", "etcd", "containerd", "bgp", "tests", "lint"], cancellationToken))
             return null;
         var kubernetes = await ChildProcess.CaptureAsync([Script("install-kubernetes.sh")], cancellationToken);
         // Tests ask these scripts for the paths, but can't download anything in their network namespace.
@@ -41,7 +41,7 @@ internal sealed record Machine(bool CanIsolate, bool NeedsGuest, string Kubernet
     public static async Task<string> DescribeAsync(CancellationToken cancellationToken)
     {
         const string Versions = "dotnet --version; dpkg-query --show openvswitch-switch frr containerd nftables 2>/dev/null";
-        string[] variables = ["FABRIC_SEED", "FABRIC_SEEDS", "FABRIC_FIRST_SEED", "FABRIC_SEEDS_UNTIL", "LAB_DATAPATH", "KUBEBUILDER_ASSETS"];
+        string[] variables = ["FABRIC_SEED", "FABRIC_SEEDS", "FABRIC_FIRST_SEED", "FABRIC_SEEDS_UNTIL", "LAB_DATAPATH", "KUBEBUILDER_ASSETS", "NATIVE"];
         var versions = await ChildProcess.CaptureAsync(["sh", "-c", Versions], cancellationToken);
         return string.Join('\n', [versions.Output, .. variables.Select(Environment.GetEnvironmentVariable)]);
     }

@@ -4,15 +4,15 @@ using Fabric.Lab;
 
 namespace Fabric.TestRunner;
 
-/// <summary>Builds and runs parts, each as soon as what it needs is there, and reports each when it ends.</summary>
-/// <param name="isFull">Whether it is of the full tier, with all seeds and all tools.</param>
+/// <summary>Builds and runs parts, and reports each when it ends.</summary>
+/// <param name="isFull">Whether it is of the full tier, with all seeds, all tools and the native agent.</param>
 internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
 {
     private static readonly TimeSpan s_progressInterval = TimeSpan.FromMinutes(1);
 
     private static readonly string s_resultFolder = Directory.CreateDirectory(Path.Combine(LabCheckout.Root, "TestResults")).FullName;
 
-    private readonly Builder _builder = new(checkout, s_resultFolder);
+    private readonly Builder _builder = new(checkout, s_resultFolder, isNative: isFull);
     private readonly ConcurrentDictionary<string, long> _running = [];
     private readonly ConcurrentQueue<Timing> _parts = [];
     private readonly ConcurrentQueue<TestResult> _tests = [];
@@ -36,6 +36,9 @@ internal sealed class TestRun(Checkout checkout, bool isFull, TextWriter output)
 
         var runner = new JobRunner(checkout, machine, _builder, s_resultFolder, isFull ? "all" : "quick");
         var building = _builder.BuildAsync(parts.Aggregate(Needs.None, (all, part) => all | part.Needs), cancellationToken);
+        // The full tier's builds use all processors for many minutes. Tests beside them would miss their deadlines.
+        if (isFull)
+            await Task.WhenAll([building, .. kernels.Values.SelectMany(preparations => preparations)]);
         await using var progress = new Timer(_ => ShowProgress(parts.Count), null, s_progressInterval, s_progressInterval);
         var items = parts.Select(part => (part, Task.WhenAll([_builder.WaitAsync(part.Needs), .. kernels[part].Cast<Task>()])));
         var capacity = new Capacity(Environment.ProcessorCount, IsShared: isFull && parts.Any(part => part.Lane == Lane.Host));

@@ -32,6 +32,7 @@ public sealed class BgpTests(BgpLab lab) : IClassFixture<BgpLab>
     });
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task A_LoadBalancer_IP_is_advertised_by_the_nodes_that_can_serve_it() => lab.TestAsync(async () =>
     {
         await PutBalancerAsync(21, "Cluster", lab.Pods[2]);

@@ -112,6 +112,7 @@ public sealed class DomainAnswerTests(DomainLab lab)
     [SkippableTheory]
     [InlineData("fabric")]
     [InlineData("kube-proxy")]
+    [Trait("Shard", "native")]
     public Task Fragmented_truncated_and_TCP_answers_count_and_arrive_unchanged(string proxy) => lab.TestAsync(async () =>
     {
         await using var pod = await lab.AddPodAsync(proxy == "fabric" ? lab.First : lab.Second, "*.example.test");

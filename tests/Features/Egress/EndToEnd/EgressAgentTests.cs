@@ -11,6 +11,7 @@ public sealed class GreEgressLab() : OutsideServerLab("gre");
 
 [Trait("Feature", "egress")]
 [Trait("Tier", "all")]
+[Trait("Shard", "native")]
 public sealed class VxlanEgressAgentTests(VxlanEgressLab lab) : EgressAgentTests(lab), IClassFixture<VxlanEgressLab>;
 
 [Trait("Feature", "egress")]

@@ -8,6 +8,7 @@ public sealed class EncryptedPodTests(EncryptedPodTests.StrictLab lab) : IClassF
 {
     [SkippableFact]
     [Trait("Debian", "all")]
+    [Trait("Shard", "native")]
     public Task Pods_of_a_strict_cluster_talk_in_both_families_and_the_underlay_sees_no_plaintext() => lab.TestAsync(async () =>
     {
         await EncryptedNodes.AwaitModeAsync(lab.Nodes, EncryptionMode.Strict);

@@ -14,6 +14,7 @@ public sealed class OtlpExportTests(OtlpExportTests.Lab lab) : IClassFixture<Otl
     public sealed class Lab() : KubernetesLab(1, isStore: false, ("pod-cidr-source", "kubernetes"), ("flow-export", $"http://127.0.0.1:{CollectorPort}"));
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task A_connection_reaches_the_collector() => lab.TestAsync(async () =>
     {
         using var collector = new TcpListener(IPAddress.Loopback, 0);

@@ -127,6 +127,7 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Policies_labels_and_namespaces_decide_who_reaches_a_pod_on_another_node() => lab.TestAsync(async () =>
     {
         // Across the nodes in both directions, because one agent tells the other who is behind a selector.

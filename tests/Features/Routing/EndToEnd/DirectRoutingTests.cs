@@ -55,6 +55,7 @@ public sealed class DirectRoutingTests(HybridRackLab lab) : IClassFixture<Hybrid
     [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Shard", "native")]
     public Task Policies_apply_to_direct_packets_and_the_trace_follows_them(bool isV6) => lab.TestAsync(async () =>
     {
         lab.Server.Apply("""

@@ -53,6 +53,7 @@ public sealed class HostServiceAgentTests(HostServiceLab lab) : IClassFixture<Ho
     private string FirstAddress => lab.First.Lab.Address.ToString();
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Everybody_reaches_a_Service_by_all_its_addresses() => lab.TestAsync(async () =>
     {
         using var near = await lab.First.AddPodAsync();

@@ -17,6 +17,7 @@ public sealed class DualStackAddressTests(DualStackAddressLab lab) : IClassFixtu
     private const string Address4 = "10.90.0.100", Address6 = "fd00:90::64";
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task A_client_outside_is_answered_in_both_families_by_whichever_node_has_the_addresses() => lab.TestAsync(async () =>
     {
         ServiceLab.MakeOutside(lab.Underlay, ipv6: true);

@@ -35,6 +35,7 @@ public sealed class FlannelTests(FlannelLab lab) : IClassFixture<FlannelLab>
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(1);
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task A_node_moves_to_Fabric_and_back_and_the_other_pods_keep_their_connections() => lab.TestAsync(async () =>
     {
         using EndToEndNode staying = lab.NewNode(), moving = lab.NewNode();

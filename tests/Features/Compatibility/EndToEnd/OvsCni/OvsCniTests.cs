@@ -56,6 +56,7 @@ public sealed class OvsCniTests(UserBridgeLab lab)
     });
 
     [SkippableFact]
+    [Trait("Shard", "native")]
     public Task Pods_of_one_vlan_reach_each_other_and_a_trunk_gets_their_frames_tagged() => lab.TestAsync(async () =>
     {
         using var first = await lab.AddPodAsync("\"bridge\": \"br1\", \"vlan\": 42");
