@@ -33,7 +33,7 @@ internal static class Shards
         ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Trace", "Cause", "Verify"]),
     ];
 
-    /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out code that is needed.</summary>
+    /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out needed code.</summary>
     public static Part Native { get; } = new("native", Minutes(10), OnHost(EndToEnd).Where("Shard=native"), InGuest(KernelTests).Where("Shard=native"));
 
     public static IReadOnlyList<Part> Of(Checkout checkout)
