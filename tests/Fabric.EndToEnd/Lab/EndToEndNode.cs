@@ -86,7 +86,7 @@ public sealed class EndToEndNode : IDisposable
         await WaitUntilReadyAsync();
     }
 
-    public async Task WaitUntilReadyAsync()
+    public async Task WaitUntilReadyAsync(TimeSpan? timeout = null)
     {
         try
         {
@@ -97,7 +97,7 @@ public sealed class EndToEndNode : IDisposable
                         throw new InvalidOperationException($"the agent of {Lab.Name} ended by itself:\n{Log}");
                     return File.Exists(CniSocket) && (await Call("STATUS").RunAsync()).Succeeded;
                 },
-                $"the agent of {Lab.Name} is ready", ReadyWithin);
+                $"the agent of {Lab.Name} is ready", timeout ?? ReadyWithin);
         }
         catch (LabException e)
         {

@@ -12,13 +12,18 @@ internal static class MeteredAgent
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>Unlike the built agent, it compiles all its code while it starts.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
+
     /// <summary>Replaces the node's agent.</summary>
     public static Task StartAsync(EndToEndNode node)
     {
         node.Program = Path.ChangeExtension(typeof(MeteredAgent).Assembly.Location, null);
         // Akka's cluster has a clock of its own, and takes no part in a CNI call.
         node.Options["remoting-address"] = "off";
-        return node.CrashAndRestartAsync();
+        node.Agent!.Kill();
+        node.Launch();
+        return node.WaitUntilReadyAsync(StartTimeout);
     }
 
     public static async Task<(long NetlinkMessages, long AllocatedBytes)> ReadCountersAsync(EndToEndNode node)
