@@ -80,9 +80,10 @@ public sealed class CheckCommands(string version, TimeProvider time)
         HelpName = "ADDR",
         CustomParser = given =>
         {
-            foreach (var token in given.Tokens.Where(t => !IpAddress.TryParse(t.Value, null, out _)))
+            var invalid = given.Tokens.Where(t => !IpAddress.TryParse(t.Value, null, out _)).ToList();
+            foreach (var token in invalid)
                 given.AddError($"{name}: '{token.Value}' is not an IP address");
-            return given.Errors.Any() ? [] : [.. given.Tokens.Select(t => IpAddress.Parse(t.Value))];
+            return invalid.Count > 0 ? [] : [.. given.Tokens.Select(t => IpAddress.Parse(t.Value))];
         },
     };
 
