@@ -58,6 +58,9 @@ internal sealed class CountingStore(IClusterStore inner, TimeProvider time, Time
         await inner.SaveSnapshotAsync(snapshot, cancellationToken);
     }
 
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        inner.ReplaceAsync(replacement, cancellationToken);
+
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken)
     {
         await CallAsync(cancellationToken);

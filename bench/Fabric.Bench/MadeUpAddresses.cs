@@ -53,6 +53,8 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
 
     public Task<string?> ObjectUidAsync(CancellationToken cancellationToken) => Task.FromResult<string?>($"object-{++_nodes}");
 
+    public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+
     public INodeObjects FollowNodes() => new Unchanging();
 
     private static AddressClaim Service(int number)
@@ -69,6 +71,9 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
         ImmutableSortedDictionary<NodeName, NodeObservation>? INodeObjects.Look() => null;
 
         public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) => Task.FromResult<bool?>(null);
+
+        public Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedPodCidrsAsync(CancellationToken cancellationToken) =>
+            Task.FromResult<ImmutableSortedDictionary<Cidr, NodeName>?>(ImmutableSortedDictionary<Cidr, NodeName>.Empty);
 
         public void Report(ImmutableSortedDictionary<NodeName, AbsentAgent> absent)
         {

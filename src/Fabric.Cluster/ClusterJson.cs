@@ -12,6 +12,7 @@ namespace Fabric.Cluster;
 [JsonSerializable(typeof(VtepMesh.State), TypeInfoPropertyName = "VtepMeshState")]
 [JsonSerializable(typeof(VirtualNetworks.State), TypeInfoPropertyName = "VirtualNetworksState")]
 [JsonSerializable(typeof(FollowedState<Membership.State>), TypeInfoPropertyName = "FollowedMembership")]
+[JsonSerializable(typeof(StoredCheckpoint))]
 [JsonSerializable(typeof(NodeLeaseRecord))]
 [JsonSerializable(typeof(SingletonLeaseRecord))]
 internal sealed partial class ClusterJson : JsonSerializerContext;

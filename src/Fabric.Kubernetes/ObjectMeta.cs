@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
@@ -25,7 +26,15 @@ public sealed record ObjectMeta(
     ImmutableSortedDictionary<string, string>? Annotations = null,
     ImmutableArray<OwnerReference>? OwnerReferences = null,
     ImmutableArray<string>? Finalizers = null,
-    long? DeletionGracePeriodSeconds = null);
+    long? DeletionGracePeriodSeconds = null)
+{
+    /// <summary>Whether a PUT removes the record of field owners, which the API server sends to every watcher.</summary>
+    [JsonIgnore]
+    public bool ClearsManagedFields { get; init; }
+
+    /// <summary>Only written. One empty entry clears the list (Kubernetes, "Server-Side Apply").</summary>
+    public ImmutableSortedDictionary<string, string>[]? ManagedFields => ClearsManagedFields ? [ImmutableSortedDictionary<string, string>.Empty] : null;
+}
 
 /// <summary>An object whose deletion also deletes this one.</summary>
 public sealed record OwnerReference(

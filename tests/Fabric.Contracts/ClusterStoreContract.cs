@@ -38,6 +38,30 @@ public abstract class ClusterStoreContract : JournalContract
         Assert.Equal([6L], await Take(watch, 1));
     }
 
+    [SkippableTheory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task A_replaced_stream_continues_after_its_snapshot_and_watchers_find_a_gap(int events)
+    {
+        if (events > 0)
+            await Appended(A, 0, events);
+        await using var other = await OpenAnotherAsync();
+        using var patience = new CancellationTokenSource(Patience);
+        await using var watch = Store.WatchAsync(A, 1, patience.Token).GetAsyncEnumerator();
+        await Take(watch, events);
+        var next = watch.MoveNextAsync();
+        var replacement = new StreamReplacement(await Store.ReadHeadAsync(A, default), SampleAppends.Snapshot(A, 1_000), new("node-b", 1, 1));
+
+        Assert.True(await other.ReplaceAsync(replacement, default));
+
+        await Assert.ThrowsAsync<StreamGapException>(next.AsTask);
+        Assert.False(await Store.ReplaceAsync(replacement with { Commit = new("node-c", 1, 1) }, default));
+        Assert.Equal(new StreamHead(A, 1_000, replacement.Commit, 1_000), await Store.ReadHeadAsync(A, default));
+        Assert.Equal(1_000, (await Store.ReadSnapshotAsync(A, default))?.SequenceNr);
+        await Appended(A, 1_000, 1);
+        Assert.Equal([1_001L], (await Read(A)).Select(e => e.SequenceNr));
+    }
+
     [SkippableFact]
     public async Task A_watch_of_a_stream_that_is_not_there_yet_waits_for_its_first_event()
     {

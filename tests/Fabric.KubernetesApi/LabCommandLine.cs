@@ -34,7 +34,9 @@ internal static class LabCommandLine
             Console.WriteLine("starting the control plane …");
             using var cluster = LabKubernetes.StartForNodes(address, LabKubernetes.DualStackPodCidrs, LabKubernetes.DualStackServiceCidrs);
             await using var relay = new LabRelay(LabNamespace.Current, IPAddress.Parse(address), cluster.Port, cluster.Port);
-            return await RunChildAsync(parsed.GetRequiredValue(s_command), cluster.Variables, cancellationToken);
+            await using var control = new LabRemoteControl(cluster, IPAddress.Parse(address));
+            var variables = new Dictionary<string, string>(cluster.Variables) { [LabRemoteControl.Variable] = control.Endpoint };
+            return await RunChildAsync(parsed.GetRequiredValue(s_command), variables, cancellationToken);
         });
         return command;
     }

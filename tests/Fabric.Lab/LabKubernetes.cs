@@ -89,6 +89,10 @@ public sealed partial class LabKubernetes : IDisposable
 
     private string Local => _isRemote ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
 
+    private string EtcdData => Path.Combine(Folder, "etcd-data");
+
+    private string BackupFile => Path.Combine(Folder, "backup.db");
+
     private string ServiceAccountKey => Path.Combine(Folder, "service-account.key");
 
     /// <summary>The folder with Kubernetes' programs.</summary>
@@ -171,6 +175,39 @@ public sealed partial class LabKubernetes : IDisposable
         Restart();
     }
 
+    /// <summary>Saves a snapshot of its etcd.</summary>
+    public void BackUp()
+    {
+        if (_isRemote)
+            LabRemoteControl.Send(nameof(BackUp));
+        else
+            LabCommand.Run(Path.Combine(Assets, "etcdctl"), "--endpoints", EtcdUrl, "snapshot", "save", BackupFile);
+    }
+
+    /// <summary>Restores the snapshot with a bumped revision, as Kubernetes' documentation advises. The API server is ready when this returns.</summary>
+    public void Restore()
+    {
+        if (_isRemote)
+        {
+            LabRemoteControl.Send(nameof(Restore));
+            return;
+        }
+        Kill();
+        var highest = Write();
+        End(ref _etcd);
+        LabCleanup.DeleteFolder(EtcdData);
+        LabCommand.Run(Path.Combine(Assets, "etcdctl"), "snapshot", "restore", BackupFile, "--data-dir", EtcdData);
+        _etcd = LaunchEtcd();
+        LabCommand.Run(Path.Combine(Assets, "etcdctl"), "--endpoints", EtcdUrl, "--dial-timeout=25s", "--command-timeout=25s", "get", "health");
+        // This etcdctl has no --bump-revision.
+        for (var revision = 0L; revision <= highest;)
+            revision = Write();
+        Forget();
+
+        long Write() => long.Parse(
+            Etcd("kv/put", """{"key": "bGFi"}""").RootElement.GetProperty("header").GetProperty("revision").GetString()!, CultureInfo.InvariantCulture);
+    }
+
     /// <summary>Runs kubectl as the admin; for as long as its own <c>--timeout</c> says, if there is one.</summary>
     public string Kubectl(params string[] arguments)
     {
@@ -186,7 +223,7 @@ public sealed partial class LabKubernetes : IDisposable
         var peer = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPeerPort}");
         return Launch("etcd",
         [
-            Path.Combine(Assets, "etcd"), "--data-dir", Path.Combine(Folder, "etcd-data"), "--logger=zap", "--log-level=warn",
+            Path.Combine(Assets, "etcd"), "--data-dir", EtcdData, "--logger=zap", "--log-level=warn",
             "--listen-client-urls", EtcdUrl, "--advertise-client-urls", EtcdUrl, "--unsafe-no-fsync",
             // As kubeadm sets it. The API server's bookmarks advance only when etcd reports progress.
             "--experimental-watch-progress-notify-interval=5s",

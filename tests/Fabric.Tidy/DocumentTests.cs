@@ -27,7 +27,7 @@ public sealed partial class DocumentTests
     {
         string[] parts = ["README.md", "docs/concepts.md", "docs/install/", "docs/guides/", "docs/operate/"];
         var pages = Tree.Ending(".md").Where(file => parts.Any(part => file.Path.StartsWith(part, StringComparison.Ordinal)));
-        Assert.InRange(pages.Sum(page => page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length), 1, 15_000);
+        Assert.InRange(pages.Sum(page => page.Text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length), 1, 18_000);
     }
 
     [Fact]

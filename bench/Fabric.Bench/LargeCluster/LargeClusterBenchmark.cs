@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 
 namespace Fabric.Bench;
 
@@ -157,14 +158,22 @@ internal sealed class LargeClusterBenchmark(Results results, LargeCluster cluste
     {
         foreach (var (_, node) in Agents.Reverse())
         {
+            var version = JournalVersion();
             node.Agent.Terminate();
             node.LaunchAgent();
             var ready = await ReadyAsync(node);
             if (node == cluster.Client)
                 Add("a client restarts, until it is ready", "s", ready.TotalSeconds);
             await Task.Delay(MinReady);
+            if (node == cluster.Client)
+                Add("  what its restart sends to each agent", "kB", ReadJournals($"watch=true&timeoutSeconds=2&resourceVersion={version}").Length / 1000.0, 4);
         }
     }
+
+    private string JournalVersion() => $"{JsonNode.Parse(ReadJournals("limit=1"))!["metadata"]!["resourceVersion"]}";
+
+    private string ReadJournals(string query) =>
+        cluster.Server.Kubectl("get", "--raw", $"/apis/fabric.cni.dev/v1alpha1/namespaces/fabric-system/journals?{query}");
 
     private async Task RestartServerAsync()
     {

@@ -116,6 +116,12 @@ groups:
         annotations:
           summary: "{{ $value }} pods on {{ $labels.instance }} are cut off, because their policies are not known."
           runbook_url: docs/operate/troubleshooting.md#the-api-server-or-the-cluster-store-is-down
+      - alert: FabricClusterStoreRebuilt
+        expr: max by (job) (fabric_cluster_streams_rebuilt + fabric_cluster_store_rebuilding) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster store has lost data, and the nodes rebuild it or have done so. fabric status names any conflict."
+          runbook_url: docs/operate/recovery.md#after-a-restore
       - alert: FabricStreamStalled
         expr: fabric_cluster_streams_stalled > 0
         for: 5m

@@ -20,7 +20,7 @@ internal sealed partial class EntityActor<TState>
     private void DecideAgain(Request request)
     {
         if (request.Attempts == MostAttempts)
-            Answer(new AskResult.Unavailable($"{slot.Id}: other members kept writing to it"));
+            Answer(new AskResult.Unavailable($"{slot.Id}: the cluster store reported a write conflict {MostAttempts} times in a row"));
         else
             slot.Left.Add(new Envelope(request with { Attempts = request.Attempts + 1 }, _underWay!.Value.Sender));
         _underWay = null;

@@ -177,7 +177,8 @@ public sealed class JournalPlugin : ActorBase
             await host.ReadAsync(slot, async () =>
             {
                 // The head may be ahead of what was read: another writer came in between, or events are missing.
-                for (long? last = null; last is null || next <= last; last = (await journal.ReadHeadAsync(slot.Id, host.Life)).LastSequenceNr)
+                long? last = null;
+                for (; last is null || next <= last; last = (await journal.ReadHeadAsync(slot.Id, host.Life)).LastSequenceNr)
                 {
                     var from = next;
                     await foreach (var e in journal.ReadAsync(slot.Id, from, host.Life))
@@ -191,7 +192,8 @@ public sealed class JournalPlugin : ActorBase
                     if (next == from && last is { } end)
                         throw await MissingAsync(slot, next, end);
                 }
-                return next;
+                // The store was rolled back, so the known state is not the stream's.
+                return slot is { Kind.Shared: not null, Known: not null } && last < next - 1 ? throw new PrunedStreamException(slot.Id) : next;
             });
             replay.PersistentActor.Tell(new RecoverySuccess(next - 1), self);
         }
@@ -250,5 +252,5 @@ internal sealed class UnreadableStreamException(string message) : Exception(mess
     public bool NeedsNewerVersion { get; init; }
 }
 
-/// <summary>Events were pruned that recovery needs. There is a newer snapshot instead: recover again.</summary>
+/// <summary>Events that recovery builds on are gone. Recover again from the stored snapshot.</summary>
 internal sealed class PrunedStreamException(PersistenceId stream) : Exception($"{stream} was pruned while it was read");

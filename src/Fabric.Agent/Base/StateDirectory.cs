@@ -48,6 +48,16 @@ public sealed class StateDirectory : IDisposable
             WriteSynced(ConfirmedBootPath, bootId);
     }
 
+    /// <summary>Records the Kubernetes cluster. Another one than before revokes the store's confirmation.</summary>
+    public void RememberKubernetesCluster(string uid)
+    {
+        var path = System.IO.Path.Combine(Path, "kubernetes-cluster");
+        if (File.Exists(path) && File.ReadAllText(path) == uid)
+            return;
+        AtomicFile.Delete(ConfirmedBootPath);
+        WriteSynced(path, uid);
+    }
+
     /// <summary>The VTEP addresses used last; empty before the first start.</summary>
     public ImmutableArray<IpAddress> LastVteps => File.Exists(VtepsPath)
         ? [.. File.ReadAllText(VtepsPath).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Fabric.Actors;
+using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -15,17 +16,42 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
-    public async Task CopyAsync(EventEnvelope envelope)
+    public Task CopyAsync(EventEnvelope envelope) => HasCopy(envelope.Stream, envelope.SequenceNr) ? Task.CompletedTask : WriteAsync(
+        new ClusterEventObserved(
+            envelope.Stream, envelope.SequenceNr, envelope.Manifest, envelope.Hlc, JsonElement.Parse(envelope.Payload.Span), envelope.Event!.Describe()),
+        new AskContext(envelope.Correlation, AskTimeout, envelope.Causation, envelope.ObjectRef));
+
+    /// <summary>Copies a rebuild, with the number and clock reading of its snapshot.</summary>
+    public Task CopyAsync(PersistenceId stream, long sequenceNr, Hlc hlc, StreamRebuilt e) => HasCopy(stream, sequenceNr) ? Task.CompletedTask : WriteAsync(
+        new ClusterEventObserved(
+            stream, sequenceNr, ClusterEvents.Catalog.ManifestOf(e), hlc, JsonElement.Parse(ClusterEvents.Catalog.Encode(e)), e.Describe()),
+        new AskContext(CorrelationId.None, AskTimeout));
+
+    /// <summary>The position of the last copied event; null if the journal can't provide it.</summary>
+    public async Task<StreamPosition?> ReadLastAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
-        if (fold.State.Observed.GetValueOrDefault(envelope.Stream) >= envelope.SequenceNr)
-            return;
-        using var payload = JsonDocument.Parse(envelope.Payload);
-        var copy = new ClusterEventObserved(
-            envelope.Stream, envelope.SequenceNr, envelope.Manifest, envelope.Hlc, payload.RootElement.Clone(),
-            envelope.Event!.Describe());
-        var context = new AskContext(envelope.Correlation, AskTimeout, envelope.Causation, envelope.ObjectRef);
-        var answer = await host.AskAsync(ClusterObserver.Id(envelope.Stream), new ClusterObserver.Observe(copy), context);
-        if (answer is AskResult.Unavailable unavailable)
-            log.Warn($"{envelope.Stream} #{envelope.SequenceNr} is acted on without a copy in the journal: {unavailable.Reason}");
+        try
+        {
+            var head = await fold.Journal.ReadHeadAsync(ClusterObserver.Id(stream), cancellationToken);
+            await foreach (var e in fold.Journal.ReadAsync(head.Stream, head.LastSequenceNr, cancellationToken))
+            {
+                if (NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) && decoded is ClusterEventObserved copy)
+                    return new StreamPosition(copy.SequenceNr, copy.Hlc);
+            }
+        }
+        catch (JournalException e) when (!e.IsDamage)
+        {
+            log.Warn($"the journal's last event of {stream} can't be compared with the cluster store: {e.Message}");
+        }
+
+        return null;
+    }
+
+    private bool HasCopy(PersistenceId stream, long sequenceNr) => fold.State.Observed.GetValueOrDefault(stream) >= sequenceNr;
+
+    private async Task WriteAsync(ClusterEventObserved copy, AskContext context)
+    {
+        if (await host.AskAsync(ClusterObserver.Id(copy.Source), new ClusterObserver.Observe(copy), context) is AskResult.Unavailable unavailable)
+            log.Warn($"{copy.Source} #{copy.SequenceNr} is acted on without a copy in the journal: {unavailable.Reason}");
     }
 }

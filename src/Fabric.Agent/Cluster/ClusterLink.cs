@@ -45,6 +45,9 @@ public sealed class ClusterLink(
     /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
     public ReachableAgents? Heard { get; init; }
 
+    /// <summary>This node's replicas of the cluster's streams; null before the store is open.</summary>
+    public ClusterReplicas? Replicas { get; private set; }
+
     /// <summary>The cluster operations that this agent offers to operators.</summary>
     public ClusterOperations Operations => new(
         node, () => _store is { } store && _part?.Operations is { } entities ? (store, entities) : null, () => StoreFault);
@@ -99,9 +102,11 @@ public sealed class ClusterLink(
     {
         await using var store = await OpenAsync(cancellationToken);
         _store = store;
-        var context = new FollowContext(store, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, log), _contact, time, log);
-        _part = new NodePart(store, node, here.Host, incarnation, access.RaiseIncarnation, here.PodCidrs.TryLeaveAsync, kubernetes, Placement, _contact,
-            time, log)
+        var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), time, cancellationToken);
+        var context = new FollowContext(
+            store, replicas, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, log), _contact, time, log);
+        _part = new NodePart(new GuardedClusterStore(replicas), node, here.Host, incarnation, access.RaiseIncarnation, here.PodCidrs.TryLeaveAsync,
+            kubernetes, Placement, _contact, time, log)
         { Heard = Heard, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
             _part.Publish(interfaces);
@@ -121,9 +126,16 @@ public sealed class ClusterLink(
         await TaskGroup.RunAsync(term =>
             [
                 .. _followers.Select(f => f.RunAsync(context, term)),
-                _networkMeshes.RunAsync(term), _part.RunAsync(term), level.RunAsync(term),
+                _networkMeshes.RunAsync(term), _part.RunAsync(term), level.RunAsync(term), replicas.AuditAsync(() => IsSingleton, term),
             ], cancellationToken);
     }
+
+    private ReplicaSettings ReplicaSettings() =>
+        new(new NodeRef(node.Options.NodeName, node.NodeUid), incarnation, node.Options.ClusterStore.ToString(), node.Streams.Catalog, log.Warn)
+        {
+            ReportLoss = loss => _contact.Report("rebuild", loss),
+            ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
+        };
 
     /// <summary>Without the store, the journal provides the last known finalized level.</summary>
     private UpgradeStatus Upgrade()
@@ -179,7 +191,7 @@ public sealed class ClusterLink(
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
 /// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
 /// <param name="ConfirmBoot">Records that the store has confirmed this node's blocks since the machine booted.</param>
-public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot);
+public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot, ICheckpointStore Checkpoints);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record NodeInCluster(

@@ -12,6 +12,9 @@ public interface IKubernetesPart
     /// <returns>Null if the API does not answer.</returns>
     Task<string?> ObjectUidAsync(CancellationToken cancellationToken);
 
+    /// <inheritdoc cref="Kubernetes.ClusterUid.ReadAsync"/>
+    Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken);
+
     /// <summary>A follower of all Node objects, for one term as leader.</summary>
     INodeObjects FollowNodes();
 }

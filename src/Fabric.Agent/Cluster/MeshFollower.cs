@@ -99,6 +99,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
 
     private IEnumerable<MeshEvent.VtepJoined> Peers(VtepMesh.State state) => state.Joined.Values.Where(v => v.Node != node.Options.NodeName);
 
+    protected override VtepMesh.State? InUse(NodeState state) => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network);
+
     protected override string? SubjectOf(IEvent e) => e switch
     {
         MeshEvent.VtepJoined joined => joined.Node.Value,

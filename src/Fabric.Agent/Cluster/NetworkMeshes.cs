@@ -75,6 +75,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         {
             await EndAsync(id);
             context.Contact.Forget(id.ToString());
+            context.Replicas.Checkpoints.Delete(id);
         }
         foreach (var (id, network) in wanted)
         {

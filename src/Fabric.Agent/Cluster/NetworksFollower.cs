@@ -1,5 +1,6 @@
 using Fabric.Agent.Options;
 using Fabric.Cluster;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
@@ -21,6 +22,8 @@ public sealed class NetworksFollower(NodeParameters node)
         VirtualNetworkEvent.ClaimReleased released => released.NodeUid == node.NodeUid,
         _ => true,
     };
+
+    protected override VirtualNetworks.State? InUse(NodeState state) => StateInUse.Networks(node, state);
 
     protected override string? SubjectOf(IEvent e) => e is VirtualNetworkEvent.NetworkCreated created ? created.Network.Value : null;
 

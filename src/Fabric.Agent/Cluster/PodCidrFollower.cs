@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
@@ -23,6 +24,8 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
         PodCidrEvent.PodCidrFreed freed => freed.NodeUid == node.NodeUid,
         _ => true,
     };
+
+    protected override PodCidr.State? InUse(NodeState state) => StateInUse.PodCidrs(node, state);
 
     protected override string? SubjectOf(IEvent e) =>
         e is PodCidrEvent.PodCidrAssigned or PodCidrEvent.PodCidrFreed ? node.NodeUid : null;

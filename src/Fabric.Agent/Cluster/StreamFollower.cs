@@ -2,6 +2,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
@@ -24,7 +25,7 @@ public abstract class StreamFollower
 
 /// <inheritdoc/>
 /// <param name="history">How the node's journal stores the stream's states, for history queries; null if it does not store them.</param>
-public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null) : StreamFollower
+public class StreamFollower<TState>(IReplicatedEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null) : StreamFollower
     where TState : class
 {
     private readonly Dictionary<string, Causation> _causes = new(StringComparer.Ordinal);
@@ -42,16 +43,21 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
         _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await (_record is null ? FollowAsync(context, term.Token) : TaskGroup.RunAsync([FollowAsync(context, term.Token), _record.RunAsync(term.Token)], term));
-        cancellationToken.ThrowIfCancellationRequested();
+        // Until the copy has been read, only its number is compared.
+        var journalled = new StreamPosition(context.Fold.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
+        var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => InUse(context.Fold.State));
+        await TaskGroup.RunAsync(
+            term => [replica.RunAsync(term), FollowAsync(context, replica, term), .. _record is null ? [] : (Task[])[_record.RunAsync(term)]],
+            cancellationToken);
     }
 
     public override Task SnapshotStoredAsync(CancellationToken cancellationToken) => _record?.KeepAsync(cancellationToken) ?? Task.CompletedTask;
 
-    private async Task FollowAsync(FollowContext context, CancellationToken cancellationToken)
+    private async Task FollowAsync(FollowContext context, StreamReplica<TState> replica, CancellationToken cancellationToken)
     {
-        var fold = new ClusterFold<TState>(entity, Id, context.Store, context.Catalog, context.Time);
+        if (replica.IsBehindJournal && await context.Copies.ReadLastAsync(Id, cancellationToken) is { } copied)
+            replica.Saw(copied);
+        var fold = new ClusterFold<TState>(entity, Id, context.Store, context.Catalog, context.Time) { Replica = replica };
         await foreach (var step in fold.FollowAsync(cancellationToken))
         {
             switch (step)
@@ -74,6 +80,8 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
                     break;
                 case FoldStep<TState>.Jumped jumped:
                     SequenceNr = jumped.SequenceNr;
+                    if (jumped.Rebuilt is { } rebuilt)
+                        await context.Copies.CopyAsync(Id, jumped.SequenceNr, jumped.Hlc, rebuilt);
                     // A snapshot does not show which events caused its state, only that the state was reached by then.
                     _causes.Clear();
                     _newest = new Causation(Id, jumped.SequenceNr);
@@ -93,6 +101,9 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
         // Keep running: the end of this task would end the other followers.
         await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, cancellationToken);
     }
+
+    /// <summary>The part of the stream's state that the node's pods depend on. A rebuild adds it if the replica is older than the journal.</summary>
+    protected virtual TState? InUse(NodeState state) => null;
 
     /// <summary>Whether this node acts on such an event, so that its journal needs a copy.</summary>
     protected virtual bool Concerns(IEvent e) => true;
@@ -125,5 +136,5 @@ public class StreamFollower<TState>(IEntity<TState> entity, PersistenceId id, Fo
 }
 
 /// <summary>The services that all followers of cluster streams share.</summary>
-public sealed record FollowContext(
-    IClusterStore Store, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies, StoreContact Contact, TimeProvider Time, AgentLog Log);
+public sealed record FollowContext(IClusterStore Store, ClusterReplicas Replicas, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies,
+    StoreContact Contact, TimeProvider Time, AgentLog Log);

@@ -67,6 +67,8 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
         return Fault is null ? _own.Current!.Metadata.Uid : null;
     }
 
+    public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => ClusterUid.ReadAsync(_api, cancellationToken);
+
     public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _log.Warn);
 
     /// <summary>Follows the API's objects until cancelled.</summary>

@@ -67,6 +67,9 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// <summary>The entities in use whose streams any agent may write.</summary>
     public IEnumerable<ClusterEntity> Known => [.. _shared, .. _meshes.Values];
 
+    /// <summary>All entities in use.</summary>
+    public IEnumerable<ClusterEntity> All => Known.Union(_features.Values);
+
     /// <summary>The entity of a feature's stream.</summary>
     public ClusterEntity<TState> Of<TState>(ClusterStream<TState> stream)
         where TState : class

@@ -13,6 +13,9 @@ public sealed class ClusterFold<TState>(
     /// <summary>How long it waits before it retries a store that failed.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>This node's replica of the stream. The store is checked against it at the start and after each interruption.</summary>
+    public StreamReplica<TState>? Replica { get; init; }
+
     /// <summary>Reads the state at the stream's present end once, without following it.</summary>
     /// <exception cref="JournalException">
     /// The store can't be read, or holds what this version does not know.
@@ -39,7 +42,7 @@ public sealed class ClusterFold<TState>(
         var jump = afterSequenceNr == 0;
         string? gap = null;
         long? end = null;
-        var caughtUp = false;
+        var (caughtUp, isVerified) = (false, false);
         IAsyncEnumerator<EventEnvelope>? watch = null;
         try
         {
@@ -48,12 +51,14 @@ public sealed class ClusterFold<TState>(
                 FoldStep<TState>? step = null;
                 try
                 {
-                    if (jump)
+                    if (!isVerified && Replica is not null)
                     {
-                        if (await fold.TakeSnapshotAsync(store, cancellationToken))
-                            step = new FoldStep<TState>.Jumped(fold.State, fold.SequenceNr);
-                        else if (gap is not null)
-                            step = new FoldStep<TState>.Interrupted($"{gap}, and there is no snapshot yet that covers it");
+                        await Replica.VerifyAsync(cancellationToken);
+                        isVerified = true;
+                    }
+                    else if (jump)
+                    {
+                        step = await JumpAsync(fold, gap, cancellationToken);
                         (jump, gap) = (false, null);
                     }
                     else if (end is null)
@@ -74,16 +79,19 @@ public sealed class ClusterFold<TState>(
                 }
                 catch (StreamGapException e)
                 {
-                    (watch, jump, gap) = (null, true, e.Message);
+                    (watch, jump, gap, isVerified) = (null, true, e.Message, false);
                 }
-                catch (JournalException e) when (e.IsTransient)
+                catch (JournalException e) when (e.IsTransient || e.IsIncomplete)
                 {
+                    if (e.IsIncomplete)
+                        Replica?.SuspectMissingParts();
                     // Reading the head again shows when the store is back, even if nothing happens in the stream.
-                    (watch, end, caughtUp) = (null, null, false);
+                    (watch, end, caughtUp, isVerified) = (null, null, false, false);
                     step = new FoldStep<TState>.Interrupted(e.Reason);
                 }
                 if (fold.Stall is { } stall)
                     step = new FoldStep<TState>.Stalled(stall);
+                Replica?.Follow(step);
                 if (step is not null)
                     yield return step;
                 if (step is FoldStep<TState>.Stalled)
@@ -98,6 +106,16 @@ public sealed class ClusterFold<TState>(
                 await watch.DisposeAsync();
         }
     }
+
+    private async Task<FoldStep<TState>?> JumpAsync(StreamFold<TState> fold, string? gap, CancellationToken cancellationToken)
+    {
+        if (await fold.TakeSnapshotAsync(store, cancellationToken) is { } snapshot)
+            return new FoldStep<TState>.Jumped(fold.State, fold.SequenceNr) { Hlc = snapshot.Hlc, Rebuilt = RebuiltSnapshot.EventOf(snapshot) };
+        if (gap is null)
+            return null;
+        Replica?.SuspectMissingParts();
+        return new FoldStep<TState>.Interrupted($"{gap}, and there is no snapshot yet that covers it");
+    }
 }
 
 /// <summary>One step of a <see cref="ClusterFold{TState}"/>.</summary>
@@ -111,7 +129,13 @@ public abstract record FoldStep<TState>
     /// <summary>
     /// The state was taken from a snapshot, not from events: at the start, or because events were pruned.
     /// </summary>
-    public sealed record Jumped(TState State, long SequenceNr) : FoldStep<TState>;
+    public sealed record Jumped(TState State, long SequenceNr) : FoldStep<TState>
+    {
+        public Hlc Hlc { get; init; }
+
+        /// <summary>Null for an ordinary snapshot.</summary>
+        public StreamRebuilt? Rebuilt { get; init; }
+    }
 
     /// <summary>An event, as it was stored and decoded, and the state after it.</summary>
     public sealed record Folded(EventEnvelope Envelope, TState State) : FoldStep<TState>;

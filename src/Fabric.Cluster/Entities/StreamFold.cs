@@ -25,19 +25,19 @@ internal sealed class StreamFold<TState>(IEntity<TState> entity, PersistenceId i
     public void Restore(TState state, long sequenceNr) => (State, SequenceNr) = (state, sequenceNr);
 
     /// <summary>Takes the stored snapshot if it is ahead of what is folded.</summary>
-    /// <returns>Whether it was taken.</returns>
-    public async Task<bool> TakeSnapshotAsync(IJournal journal, CancellationToken cancellationToken)
+    /// <returns>The snapshot, if it was taken.</returns>
+    public async Task<Snapshot?> TakeSnapshotAsync(IJournal journal, CancellationToken cancellationToken)
     {
         if (await journal.ReadSnapshotAsync(Id, cancellationToken) is not { } snapshot || snapshot.SequenceNr <= SequenceNr)
-            return false;
+            return null;
         if (!entity.Reads(snapshot.Manifest))
         {
             Stall = $"the snapshot of {Id} at {snapshot.SequenceNr} is {snapshot.Manifest}; this version reads {entity.StateManifest}";
-            return false;
+            return null;
         }
         State = Decode(snapshot);
         SequenceNr = snapshot.SequenceNr;
-        return true;
+        return snapshot;
     }
 
     /// <summary>Folds everything up to the stream's present end.</summary>
@@ -58,7 +58,7 @@ internal sealed class StreamFold<TState>(IEntity<TState> entity, PersistenceId i
                 return;
             // A gap means that the stream was pruned while it was read. Whoever prunes has stored a snapshot first, so there is one ahead. If nothing
             // was read and no snapshot is ahead, an event came between the two reads, and the next pass finds it.
-            if (gaps > 2 || !await TakeSnapshotAsync(journal, cancellationToken) && gap)
+            if (gaps > 2 || await TakeSnapshotAsync(journal, cancellationToken) is null && gap)
                 throw new JournalException($"read {Id}", $"event {SequenceNr + 1} is missing, and no snapshot covers it",
                     isTransient: false);
         }

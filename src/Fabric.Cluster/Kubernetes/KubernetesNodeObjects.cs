@@ -46,6 +46,37 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         }
     }
 
+    public async Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedPodCidrsAsync(CancellationToken cancellationToken)
+    {
+        const int PageSize = 500;
+        var reported = ImmutableSortedDictionary.CreateBuilder<Cidr, NodeName>();
+        try
+        {
+            string? next = null;
+            do
+            {
+                var page = await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, PageSize, next, null, cancellationToken);
+                foreach (var network in page.Items.Where(n => n.Status is { PodCIDRs.IsDefault: false } && NodeName.Fault(n.Metadata.Name!) is null))
+                {
+                    foreach (var text in network.Status!.PodCIDRs)
+                    {
+                        if (Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr))
+                            reported[cidr] = new NodeName(network.Metadata.Name!);
+                    }
+                }
+                next = page.Continue;
+            }
+            while (next is not null);
+        }
+        catch (KubernetesException e)
+        {
+            // The pod network also works without this kind.
+            if (e.Fault is not (ApiFault.NotFound or ApiFault.Forbidden))
+                return null;
+        }
+        return reported.ToImmutable();
+    }
+
     public void Report(ImmutableSortedDictionary<NodeName, AbsentAgent> absent) => _marker.Absent = absent;
 
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -19,6 +19,9 @@ public interface INodeObjects
     /// </summary>
     Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken);
 
+    /// <summary>The pod CIDRs that the nodes' agents last reported, which outlive the cluster store. Null if they can't be read now.</summary>
+    Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedPodCidrsAsync(CancellationToken cancellationToken);
+
     /// <summary>
     /// Sets which nodes no agent serves. Returns at once; <see cref="RunAsync"/> says so where Kubernetes shows what a node's agent says of itself.
     /// </summary>

@@ -15,7 +15,7 @@ namespace Fabric.Cluster;
 /// member Unreachable. Down needs the node's own farewell, or another node in its place. Removed needs somebody's word, or a time that was set for
 /// it. A removed uid becomes a member again only with a higher incarnation, which its agent takes after learning of the removal.
 /// </remarks>
-public sealed class Membership : IEntity<Membership.State>
+public sealed class Membership : IReplicatedEntity<Membership.State>
 {
     public const string PersistenceKind = "membership";
 
@@ -172,6 +172,8 @@ public sealed class Membership : IEntity<Membership.State>
         MembershipEvent.UpgradeFinalized x => state with { EventLevel = x.Level },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    public State Merge(StateMerge<State> merge) => MembershipMerge.Merge(merge);
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -10,7 +10,7 @@ namespace Fabric.Cluster;
 /// Which VTEPs belong to an overlay network: each node once, and each VTEP address and pod CIDR at one node only.
 /// </summary>
 /// <remarks>Unreachable and Down members stay, because the data path of a node outlives its agent.</remarks>
-public sealed partial class VtepMesh : IEntity<VtepMesh.State>
+public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
 {
     public const string PersistenceKind = "mesh";
 
@@ -91,6 +91,10 @@ public sealed partial class VtepMesh : IEntity<VtepMesh.State>
         MeshEvent.VtepLeft left => state with { Joined = state.Joined.Remove(left.Node) },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    /// <remarks>The pod CIDRs may be rebuilt too, so their earlier sequence number no longer counts.</remarks>
+    public State Merge(StateMerge<State> merge) => new(
+        merge.Replica.Opened ?? merge.Stored.Opened, merge.Entries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -14,7 +14,7 @@ namespace Fabric.Cluster;
 /// Operators, nodes and the singletons' holder all write this stream, and its compare-and-set keeps them apart
 /// (docs/decisions/0013-virtual-networks.md). A node keeps what it holds here until it returns it or is removed.
 /// </remarks>
-public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
+public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 {
     public const string PersistenceKind = "networks";
 
@@ -234,12 +234,14 @@ public sealed class VirtualNetworks : IEntity<VirtualNetworks.State>
         _ => throw new UnreachableException(e.ToString()),
     };
 
+    public State Merge(StateMerge<State> merge) => NetworkMerge.Merge(merge);
+
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
     public IEnumerable<Effect> Resume(State state) => [];
 
     private static State With(State state, VirtualNetworkEvent e, Func<Network, Network> change) =>
-        state with { Networks = state.Networks.SetItem(e.Network, change(state.Networks[e.Network])) };
+        Find(state, e.Network) is { } network ? state with { Networks = state.Networks.SetItem(e.Network, change(network)) } : state;
 
     private static Cidr OnlyOf(IpAddress address) => new(address, address.Width);
 

@@ -39,7 +39,8 @@ internal static class KubernetesPodCidrs
                 .Where(h => h.Value.Uid != node.Uid && !before.Contains(h.Value)).ToList();
             if (others is [var other, ..])
             {
-                refused.Add((node.Node, $"{string.Join(", ", cidrs)} overlaps {other.Key}, which node {other.Value.Node} still holds"));
+                refused.Add((node.Node, $"{string.Join(", ", cidrs)} overlaps {other.Key}, which node {other.Value.Node} still holds; "
+                    + $"if that machine is gone, run fabric node remove {other.Value.Node}"));
                 continue;
             }
             if (events.Count + before.Count >= MaxEventsPerCommit)

@@ -13,7 +13,7 @@ namespace Fabric.Cluster;
 /// A node keeps its blocks until <see cref="Command.Free"/>; restarts, silence and absence free nothing. A node that comes back gets its old blocks
 /// again, unless another node has got them meanwhile.
 /// </remarks>
-public sealed class PodCidr : IEntity<PodCidr.State>
+public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
 {
     public const string PersistenceKind = "podcidr";
 
@@ -51,7 +51,11 @@ public sealed class PodCidr : IEntity<PodCidr.State>
         /// The freed blocks that have rested long enough for packets and caches with their old pods' addresses to be gone. Any other freed block goes
         /// only to the node that held it.
         /// </param>
-        public sealed record Assign(ImmutableArray<NodeRef> Nodes, ImmutableSortedDictionary<Cidr, Rest> Rested) : Command;
+        public sealed record Assign(ImmutableArray<NodeRef> Nodes, ImmutableSortedDictionary<Cidr, Rest> Rested) : Command
+        {
+            /// <summary>Blocks that nodes say they use. One that the stream has lost goes only to the node of that name.</summary>
+            public ImmutableSortedDictionary<Cidr, NodeName> Reported { get; init; } = ImmutableSortedDictionary<Cidr, NodeName>.Empty;
+        }
 
         /// <summary>
         /// Records what Kubernetes' own allocator has given these nodes (<c>Node.spec.podCIDRs</c>); for <see cref="SourceKubernetes"/> only.
@@ -156,6 +160,8 @@ public sealed class PodCidr : IEntity<PodCidr.State>
         PodCidrEvent.PodCidrRunningLow low => state with { LowIsV6 = state.LowIsV6.Add(low.IsV6) },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    public State Merge(StateMerge<State> merge) => PodCidrMerge.Merge(merge);
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

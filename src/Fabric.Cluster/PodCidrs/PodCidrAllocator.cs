@@ -14,7 +14,7 @@ internal static class PodCidrAllocator
 {
     public static Decision Assign(State state, Command.Assign command)
     {
-        var blocks = new FreeBlocks(state, command.Rested);
+        var blocks = new FreeBlocks(state, command.Rested, command.Reported);
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var waiting = ImmutableArray.CreateBuilder<NodeName>();
         var served = new HashSet<string>(StringComparer.Ordinal);
@@ -30,7 +30,7 @@ internal static class PodCidrAllocator
             }
             if (events.Count == MaxEventsPerCommit)
                 return new Decision.Accepted(events.ToImmutable(), new Reply.Assigned(false, waiting.ToImmutable(), shortage));
-            var cidrs = blocks.Complete(held?.Cidrs ?? [], node.Uid);
+            var cidrs = blocks.Complete(held?.Cidrs ?? [], node);
             if (cidrs.IsEmpty)
                 waiting.Add(node.Node);
             else if (held is null || held.Node != node.Node || !held.Cidrs.SequenceEqual(cidrs))
@@ -88,9 +88,10 @@ internal static class PodCidrAllocator
         private readonly ImmutableArray<bool> _families;
         private readonly Dictionary<Cidr, UInt128> _next = [];
         private readonly Dictionary<(string Uid, bool IsV6), Cidr> _former = [];
+        private readonly Dictionary<(NodeName Node, bool IsV6), Cidr> _reserved = [];
         private readonly int _resting;
 
-        public FreeBlocks(State state, ImmutableSortedDictionary<Cidr, Rest> rested)
+        public FreeBlocks(State state, ImmutableSortedDictionary<Cidr, Rest> rested, ImmutableSortedDictionary<Cidr, NodeName> reported)
         {
             _state = state;
             _families = [.. state.ClusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()];
@@ -102,16 +103,21 @@ internal static class PodCidrAllocator
                 if (rested.GetValueOrDefault(cidr) != rest && _taken.Add(cidr))
                     _resting++;
             }
+            foreach (var (cidr, node) in reported.Where(r => !state.Resting.ContainsKey(r.Key)))
+            {
+                if (state.ClusterCidrs.Any(range => range.Cidr.Contains(cidr) && range.NodePrefixLength == cidr.PrefixLength) && _taken.Add(cidr))
+                    _reserved[(node, cidr.IsV6)] = cidr;
+            }
         }
 
         /// <summary>
         /// The held blocks, and one block for each missing family. A node that holds nothing gets all families or none: pods with half their
         /// addresses would be started and never repaired.
         /// </summary>
-        public ImmutableArray<Cidr> Complete(ImmutableArray<Cidr> held, string uid)
+        public ImmutableArray<Cidr> Complete(ImmutableArray<Cidr> held, NodeRef node)
         {
             var missing = _families.Where(v6 => !held.Any(c => c.IsV6 == v6)).ToList();
-            var found = missing.Select(v6 => Former(uid, v6) ?? Lowest(v6)).ToList();
+            var found = missing.Select(v6 => Reserved(node.Node, v6) ?? Former(node.Uid, v6) ?? Lowest(v6)).ToList();
             if (found.Count == 0 && held.IsEmpty || found.Contains(null))
                 return held;
             _taken.UnionWith(found.Select(c => c!.Value));
@@ -130,6 +136,8 @@ internal static class PodCidrAllocator
             return $"{string.Join("; ", ranges)}; {_resting} were freed and are still quarantined. "
                 + "Add a cluster CIDR, or remove nodes that are gone";
         }
+
+        private Cidr? Reserved(NodeName node, bool v6) => _reserved.TryGetValue((node, v6), out var cidr) && !_given.Contains(cidr) ? cidr : null;
 
         // A node may get its former block back while that rests: the addresses that may still be in use are its own.
         private Cidr? Former(string uid, bool v6) =>

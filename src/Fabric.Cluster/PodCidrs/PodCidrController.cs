@@ -10,6 +10,7 @@ internal sealed class PodCidrController(SingletonTerm term)
 {
     private readonly ClusterEntity<PodCidr.State> _podCidr = term.Entities.PodCidr;
     private readonly QuarantineTimer<Cidr, PodCidr.Rest> _resting = new(term.Time);
+    private ImmutableSortedDictionary<Cidr, NodeName>? _reported;
 
     /// <returns>Null if all members have their CIDRs; else when to try again.</returns>
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) =>
@@ -41,10 +42,15 @@ internal sealed class PodCidrController(SingletonTerm term)
             return retry;
         if (_podCidr.State.Source != PodCidr.SourceFabric)
             return await RecordAsync(cancellationToken);
+        if (await ReadReportedAsync(cancellationToken) is not { } reported)
+        {
+            term.Report("new nodes get no pod CIDR until the NodeNetworks can be read, because silent nodes may use any free block");
+            return RetryAfter;
+        }
         while (true)
         {
             var assign = new PodCidr.Command.Assign(
-                [.. term.Members.Up.Select(m => m.Ref)], _resting.Look(_podCidr.State.Resting, term.Settings.Quarantine).Rested);
+                [.. term.Members.Up.Select(m => m.Ref)], _resting.Look(_podCidr.State.Resting, term.Settings.Quarantine).Rested) { Reported = reported };
             switch (await _podCidr.AskAsync(assign, cancellationToken))
             {
                 case AskResult.Replied { Reply: PodCidr.Reply.Assigned { Complete: true } assigned }:
@@ -61,6 +67,15 @@ internal sealed class PodCidrController(SingletonTerm term)
                     return term.Failed(other);
             }
         }
+    }
+
+    /// <summary>Reads them once in a term, before the first assignment. The leader's own replica covers what the store loses later.</summary>
+    private async Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedAsync(CancellationToken cancellationToken)
+    {
+        if (term.Nodes is null || term.Members.Up.All(m => _podCidr.State.Assigned.ContainsKey(m.Uid)))
+            return ImmutableSortedDictionary<Cidr, NodeName>.Empty;
+        _reported ??= await term.Nodes.ReadReportedPodCidrsAsync(cancellationToken);
+        return term.Nodes.Look() is { } nodes ? _reported?.RemoveRange(_reported.Where(r => !nodes.ContainsKey(r.Value)).Select(r => r.Key)) : _reported;
     }
 
     private async Task<TimeSpan?> RecordAsync(CancellationToken cancellationToken)

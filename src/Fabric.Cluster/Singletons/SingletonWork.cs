@@ -26,7 +26,8 @@ internal sealed class SingletonWork
     private readonly PodCidrController _podCidrs;
     private readonly ImmutableArray<MeshController> _meshes;
     private readonly LeaseCleaner _leases;
-    private bool _isOutdated = true;
+    private readonly ChangeSignal _roundEnded = new();
+    private readonly HashSet<ClusterEntity> _outdated = [];
 
     /// <param name="heard">Whose agents are heard of; null if none are.</param>
     public SingletonWork(SingletonTerm term, IClusterStore store, SingletonLeaseRecord self, LeaseWatcher watcher, ReachableAgents? heard,
@@ -39,6 +40,7 @@ internal sealed class SingletonWork
         _meshes = [.. term.Settings.Meshes.Select(m => new MeshController(term, m, VtepMesh.Id(m.Network)))];
         _leases = new LeaseCleaner(term, store, leases, self.Node, heard);
         Controllers = [.. controllers.Select(create => create(term))];
+        _outdated.UnionWith(term.Entities.Known);
     }
 
     /// <summary>The features' controllers, in the order of their steps.</summary>
@@ -61,6 +63,7 @@ internal sealed class SingletonWork
                     return;
                 wait = Sooner(wait, await RoundAsync(cancellationToken));
                 faulted(_term.Faults, _term.StoreFault);
+                _roundEnded.Raise();
                 // Another node's version may know what this one can't read.
                 if (_term.Entities.Known.Any(e => e.Stall is not null))
                     return;
@@ -70,16 +73,12 @@ internal sealed class SingletonWork
         }
     }
 
-    /// <summary>Watches for what operators ask for through other nodes. Returns when cancelled.</summary>
-    public Task WatchStreamsAsync(CancellationToken cancellationToken)
+    /// <summary>Watches for other nodes' changes of the streams, until cancelled.</summary>
+    public Task WatchStreamsAsync(CancellationToken cancellationToken) => new StreamWakes(_store, _term.Entities, _roundEnded, _term.Time, entity =>
     {
-        var wakes = new StreamWakes(_store, _term.Time, () =>
-        {
-            _isOutdated = true;
-            _watcher.Changed.Raise();
-        });
-        return Task.WhenAll(_term.Entities.Known.Select(e => wakes.RunAsync(e.Id, cancellationToken)));
-    }
+        _outdated.Add(entity);
+        _watcher.Changed.Raise();
+    }).RunAsync(cancellationToken);
 
     private async Task SettleAsync(CancellationToken cancellationToken)
     {
@@ -119,14 +118,16 @@ internal sealed class SingletonWork
     /// </summary>
     private async Task<TimeSpan?> RefreshAsync(CancellationToken cancellationToken)
     {
-        if (!_isOutdated)
+        if (_outdated.Count == 0)
             return null;
-        _isOutdated = false;
-        foreach (var entity in _term.Entities.Known)
+        // One command may write to several shared streams, so these are read together.
+        var outdated = _term.Entities.Known.Union(_term.Entities.All.Where(_outdated.Contains)).ToList();
+        _outdated.Clear();
+        foreach (var entity in outdated)
         {
             if (await entity.RefreshAsync(cancellationToken) is not AskResult.Unavailable { IsStoreFault: true } fault)
                 continue;
-            _isOutdated = true;
+            _outdated.UnionWith(outdated);
             return _term.Failed(fault);
         }
         return null;

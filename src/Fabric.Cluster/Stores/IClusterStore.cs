@@ -17,8 +17,15 @@ public interface IClusterStore : IJournal
 {
     /// <summary>The stream's events from a number on, including future ones, in order and without gaps, until cancelled.</summary>
     /// <exception cref="StreamGapException">Events that should come next were pruned.</exception>
-    /// <exception cref="JournalException">The store can't be read; watch again from the next number.</exception>
+    /// <exception cref="JournalException">The store can't be read, or may have lost events that it has delivered.</exception>
     IAsyncEnumerable<EventEnvelope> WatchAsync(PersistenceId stream, long fromSequenceNr, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Replaces a stream by a snapshot beyond its end, if its last commit is still the expected one. To readers, all earlier events look pruned.
+    /// </summary>
+    /// <returns>False if the stream has changed.</returns>
+    /// <exception cref="JournalException">It may or may not have been replaced.</exception>
+    ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken);
 
     /// <summary>Writes a lease if it is still at the version that the caller knows.</summary>
     /// <param name="expectedVersion">0: there must be no such lease.</param>

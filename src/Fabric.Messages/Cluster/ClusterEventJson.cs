@@ -34,4 +34,5 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(VirtualNetworkEvent.BlocksRested))]
 [JsonSerializable(typeof(VirtualNetworkEvent.AddressClaimed))]
 [JsonSerializable(typeof(VirtualNetworkEvent.ClaimReleased))]
+[JsonSerializable(typeof(StreamRebuilt))]
 public sealed partial class ClusterEventJson : JsonSerializerContext;

@@ -43,5 +43,7 @@ public static class ClusterEvents
         .Add("network-blocks-returned/1", ClusterEventJson.Default.BlocksReturned)
         .Add("network-blocks-rested/1", ClusterEventJson.Default.BlocksRested)
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
-        .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased);
+        .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
+        // Never appended, so it needs no level of its own.
+        .Add("stream-rebuilt/1", ClusterEventJson.Default.StreamRebuilt, level: 3);
 }

@@ -77,7 +77,10 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         {
             return e;
         }
+        var compared = api is null ? Task.CompletedTask : ClusterChange.CompareKubernetesAsync(api, directory, time, log, cancellationToken);
         var node = await ParametersAsync(directory, api, VtepsOf(fold.State), cancellationToken);
+        await compared;
+        ClusterChange.RefuseRename(node, fold.State);
         await using var services = Services(loop, directory, api, journal, fold, node);
         var core = services.GetRequiredService<NodeCore>();
         await core.LoadAsync(cancellationToken);

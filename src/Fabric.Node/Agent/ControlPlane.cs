@@ -145,6 +145,7 @@ internal static class ControlPlane
     /// <summary>This node's part in the cluster.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services
         .AddSingleton<ClusterFeatures>()
+        .AddSingleton<RebuildStatus>().AddStatus<RebuildStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<RebuildStatus>())
         .AddPart(s =>
         {
             var (access, readiness) = (s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<AgentReadiness>());
@@ -167,7 +168,8 @@ internal static class ControlPlane
         var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
         var loop = s.GetRequiredKeyedService<EventLoop>(StoreLoop);
         return new ClusterAccess(() => node.Options.ClusterStore.Open(node.Options.ClusterName, s.GetRequiredService<TimeProvider>(), loop),
-            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetRequiredService<AgentLog>()));
+            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetRequiredService<AgentLog>()),
+            new CheckpointFiles(directory.Path, s.GetRequiredService<AgentLog>().Warn));
     }
 
     private static void Confirm(StateDirectory directory, string bootId, AgentLog log)

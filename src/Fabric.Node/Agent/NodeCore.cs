@@ -83,6 +83,7 @@ internal sealed class NodeCore(
             journal.Record(replaced);
             await rebuild.RunAsync(term.Token);
             await fold.WhenFoldedAsync(fold.Journal.LastOrdering, term.Token);
+            ClusterChange.RefuseRename(node, fold.State);
         }
         await recovery.RunAsync(node.BootId, started, term.Token);
         // The journal's blocks hold until the cluster says otherwise, so pods can be attached while the store is away.

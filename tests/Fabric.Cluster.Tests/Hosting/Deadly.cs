@@ -38,6 +38,9 @@ internal sealed class Deadly(IClusterStore inner) : IClusterStore
     public ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken) =>
         inner.SaveSnapshotAsync(snapshot, cancellationToken);
 
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        inner.ReplaceAsync(replacement, cancellationToken);
+
     public ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
         inner.PruneAsync(stream, throughSequenceNr, cancellationToken);
 

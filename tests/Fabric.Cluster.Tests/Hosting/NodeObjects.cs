@@ -46,6 +46,9 @@ internal sealed class NodeObjects : INodeObjects
     public Task<bool?> IsDeletedAsync(NodeName node, string objectUid, CancellationToken cancellationToken) =>
         Task.FromResult<bool?>(IsReachable ? UidOf(node) != objectUid : null);
 
+    public Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedPodCidrsAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<ImmutableSortedDictionary<Cidr, NodeName>?>(ImmutableSortedDictionary<Cidr, NodeName>.Empty);
+
     public void Report(ImmutableSortedDictionary<NodeName, AbsentAgent> absent) => Absent = absent;
 
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -67,6 +67,9 @@ internal sealed class UnsureStore(IClusterStore inner) : IClusterStore
         await inner.SaveSnapshotAsync(snapshot, cancellationToken);
     }
 
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        inner.ReplaceAsync(replacement, cancellationToken);
+
     public ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
         inner.PruneAsync(stream, throughSequenceNr, cancellationToken);
 

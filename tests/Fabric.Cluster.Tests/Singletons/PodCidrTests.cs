@@ -31,6 +31,16 @@ public sealed class PodCidrTests
     }
 
     [Fact]
+    public void A_reported_block_that_the_stream_lacks_goes_only_to_its_node()
+    {
+        Configure(V4);
+        var reported = ImmutableSortedDictionary<Cidr, NodeName>.Empty
+            .Add(Cidr.Parse("10.244.0.0/24"), new NodeName("silent")).Add(Cidr.Parse("10.244.3.0/24"), new NodeName("b"));
+        Do(new PodCidr.Command.Assign([Node("a"), Node("b")], Rested) { Reported = reported });
+        Assert.Equal(("10.244.1.0/24", "10.244.3.0/24"), (Held("a"), Held("b")));
+    }
+
+    [Fact]
     public void A_node_that_comes_back_has_its_old_blocks_again_while_nobody_else_has_them()
     {
         Configure(V4, V6);

@@ -74,8 +74,10 @@ public sealed class MemoryClusterStore : IClusterStore
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var next = Math.Max(fromSequenceNr, 1);
+        var rollback = new RollbackDetector(this);
         while (true)
         {
+            await rollback.CheckAsync(await ReadHeadAsync(stream, cancellationToken), next, cancellationToken);
             ChangeSignal changed;
             long seen;
             EventEnvelope[] events;
@@ -133,6 +135,34 @@ public sealed class MemoryClusterStore : IClusterStore
             stored.Events.RemoveAll(e => e.SequenceNr <= throughSequenceNr);
         }
         return ValueTask.CompletedTask;
+    }
+
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken)
+    {
+        var snapshot = replacement.Snapshot;
+        lock (_gate)
+        {
+            var stream = StreamOf(snapshot.Stream);
+            if (!replacement.Expects(stream.Head(snapshot.Stream)))
+                return ValueTask.FromResult(false);
+            stream.Overwrite(new StoredStream { LastSequenceNr = snapshot.SequenceNr, LastCommitId = replacement.Commit, Snapshot = snapshot });
+            return ValueTask.FromResult(true);
+        }
+    }
+
+    /// <summary>Gives the selected streams and leases the content that they have in another store. This takes and restores backups.</summary>
+    public void CopyFrom(MemoryClusterStore source, Func<string, bool> isSelected)
+    {
+        lock (_gate)
+        {
+            foreach (var id in _streams.Keys.Union(source._streams.Keys).Order().Where(id => isSelected(id.Value)).ToList())
+                StreamOf(id).Overwrite(source.StreamOf(id));
+            foreach (var name in _leases.Keys.Union(source._leases.Keys).Order(StringComparer.Ordinal).Where(isSelected).ToList())
+            {
+                _ = WriteLease(name, _leases.GetValueOrDefault(name)?.Lease?.Version ?? 0,
+                    version => source._leases.GetValueOrDefault(name)?.Lease is { } lease ? lease with { Version = version } : null, default);
+            }
+        }
     }
 
     public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
@@ -245,6 +275,14 @@ public sealed class MemoryClusterStore : IClusterStore
         public Snapshot? Snapshot { get; set; }
 
         public ChangeSignal Changed { get; } = new();
+
+        public void Overwrite(StoredStream source)
+        {
+            (LastSequenceNr, LastCommitId, Snapshot) = (source.LastSequenceNr, source.LastCommitId, source.Snapshot);
+            Events.Clear();
+            Events.AddRange(source.Events);
+            Changed.Raise();
+        }
 
         public StreamHead Head(PersistenceId id) => new(id, LastSequenceNr, LastCommitId, Snapshot?.SequenceNr ?? 0);
     }

@@ -62,6 +62,9 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await RefuseFlowRecordsAsync();
         lab.First.Ovs.Ofctl("-O", "OpenFlow15", "add-flow", EndToEndNode.BridgeName, "table=110,priority=999,ip,nw_dst=192.0.2.1,actions=drop");
         MustFire("FabricFlowDrift");
+        StoreRecovery.DeleteSqlite(lab);
+        MustFire("FabricClusterStoreRebuilt");
+        await StoreRecovery.WaitForRebuildAsync(lab.First, after: 0);
         await AppendUnknownEventAsync();
         MustFire("FabricStreamStalled");
 

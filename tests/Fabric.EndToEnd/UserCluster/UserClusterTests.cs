@@ -60,6 +60,7 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
         _manual.Run("guides/bgp.md", "Advertise LoadBalancer IPs");
         using var shop = LabTraffic.Serve((await lab.RunningAsync("shop-")).Single().Network!, 80, "shop");
         await MustServeTheRouterAsync(router);
+        await MustSurviveAnEtcdRestoreAsync(router);
 
         _manual.Run("guides/services.md", "Remove kube-proxy");
         // Only now, so that the installation has had to detect the pod CIDRs from kube-proxy's ConfigMap.
@@ -116,6 +117,37 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
     {
         router.AwaitPaths($"{LoadBalancerIp}/32", lab.Nodes.Select(node => node.Name), s_timeout);
         await AwaitAnswerAsync("the LoadBalancer IP", () => LabTraffic.AskAsync(lab.Underlay.Namespace, LoadBalancerIp, 80, UserClusterLab.RouterAddress));
+    }
+
+    private async Task MustSurviveAnEtcdRestoreAsync(LabBird router)
+    {
+        _manual.Shell("kubectl fabric network create blue --subnet 10.9.0.0/16 --subnet fd09::/64");
+        foreach (var node in lab.Nodes)
+        {
+            lab.Cluster.Kubectl("run", $"blue-{node.Name}", "--image", LabContainerd.IdleImage, "--image-pull-policy=Never",
+                "--annotations=fabric.cni.dev/network=blue", $$$"""--overrides={"spec": {"nodeName": "{{{node.Name}}}"}}""");
+        }
+        var blue = await lab.RunningAsync("blue-", count: 2);
+        foreach (var address in blue[1].Addresses)
+            blue[0].Network!.Run("ping", "-c1", "-w25", address);
+        using var traffic = await MarkedTraffic.StartAsync(lab.Underlay, blue[0].Network!, blue[1].Addresses.Select(address => (blue[1].Network!, address)));
+        var sessions = Sessions();
+
+        lab.Cluster.BackUp();
+        _manual.Shell("kubectl fabric network create green --subnet 10.8.0.0/16 && kubectl fabric cidr add 10.245.0.0/16 && kubectl fabric encryption rotate --all");
+        lab.Cluster.Restore();
+
+        _manual.Shell("kubectl wait nodenetworks --all --for=condition=ClusterStoreRebuilt --timeout=3m");
+        _manual.Run("operate/recovery.md", "After a restore");
+        var stored = _manual.Shell("kubectl get journalsnapshots -n fabric-system -o json");
+        Assert.All((string[])["green", "10.245.0.0/16"], lost => Assert.Contains(lost, stored, StringComparison.Ordinal));
+        await MustCarryEverythingAsync();
+        await MustServeTheRouterAsync(router);
+        Assert.Equal(sessions, Sessions());
+        await traffic.MustHaveLostNothingAsync();
+        traffic.MustHaveLeakedNothing();
+
+        (int, int)[] Sessions() => [.. lab.Nodes.Select(node => (router.Starts(node.Name), router.Withdrawals(node.Name)))];
     }
 
     /// <summary>As when systemd stops and starts Open vSwitch. On the lab's hosts the directory is a mount.</summary>

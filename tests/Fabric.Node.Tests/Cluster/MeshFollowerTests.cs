@@ -88,7 +88,10 @@ public sealed class MeshFollowerTests
         await mesh.AskAsync(new VtepMesh.Command.Open(VtepMesh.DefaultNetwork, new Vni(1), OverlayKind.Vxlan, 4789), default);
         await SyncAsync(mesh, Enumerable.Range(1, existingPeers));
         var follower = new MeshFollower(node, host, fold, log);
-        var context = new FollowContext(store, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log);
+        var replicas = new ClusterReplicas(store, new MemoryCheckpoints(),
+            new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, log.Warn), time, default);
+        var context = new FollowContext(
+            store, replicas, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log);
         using var ending = new CancellationTokenSource();
         Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(context, ending.Token)];
         await act(host, mesh, time);

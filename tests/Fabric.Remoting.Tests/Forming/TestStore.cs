@@ -89,6 +89,9 @@ internal sealed class TestStore(IClusterStore store) : IClusterStore
     public ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken) =>
         store.SaveSnapshotAsync(snapshot, cancellationToken);
 
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        store.ReplaceAsync(replacement, cancellationToken);
+
     public ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
         store.PruneAsync(stream, throughSequenceNr, cancellationToken);
 

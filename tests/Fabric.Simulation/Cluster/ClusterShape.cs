@@ -35,6 +35,9 @@ internal sealed record ClusterShape
 
     public required StoreKind Store { get; init; }
 
+    /// <inheritdoc cref="ClusterStoreState.LosesEvents"/>
+    public bool LosesEvents { get; init; }
+
     public static ClusterShape Draw(SimulationRun run, int size, StoreKind store = StoreKind.Contract)
     {
         var bits = 1;

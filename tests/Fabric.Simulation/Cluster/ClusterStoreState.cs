@@ -34,6 +34,12 @@ internal class ClusterStoreState(SimulationRun run)
         }
     }
 
+    /// <summary>Whether the run loses events on purpose. Otherwise no node may rebuild a stream, and the ledgers check each append.</summary>
+    public bool LosesEvents { get; init; }
+
+    /// <summary>Nodes that read from a cache which has stopped following the store.</summary>
+    public SortedSet<string> Stale { get; } = new(StringComparer.Ordinal);
+
     public IReadOnlyCollection<string> CutOff => _cutOff;
 
     public bool IsReachedBy(string node) => !_isDown && !_cutOff.Contains(node);
@@ -67,6 +73,31 @@ internal class ClusterStoreState(SimulationRun run)
         foreach (var client in _clients.Where(c => c.IsAlive && whose(c)).ToArray())
             client.BreakWatches(reason);
     }
+
+    /// <summary>Holds a watch's next change back while the node's cache is stale.</summary>
+    public async Task WhileStaleAsync(string node, TimeProvider time, CancellationToken cancellationToken)
+    {
+        while (Stale.Contains(node))
+            await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
+    }
+
+    public bool Replace(StreamReplacement replacement)
+    {
+        run.Check(LosesEvents, $"{replacement.Expected.Stream} is rebuilt only if the store has lost events");
+        run.Loop.Note($"store: {replacement.Commit.Writer} rebuilds {replacement.Expected.Stream} at {replacement.Snapshot.SequenceNr}");
+        return Disk.ReplaceAsync(replacement, CancellationToken.None).Result;
+    }
+
+    /// <returns>Restores the backup.</returns>
+    public virtual Action BackUp()
+    {
+        var backup = new MemoryClusterStore();
+        backup.CopyFrom(Disk, _ => true);
+        return () => Disk.CopyFrom(backup, _ => true);
+    }
+
+    /// <summary>Deletes each of the store's objects with this probability.</summary>
+    public virtual void Delete(double share) => Disk.CopyFrom(new MemoryClusterStore(), _ => run.Random.Chance(share));
 
     public virtual void DeleteLease(string name)
     {

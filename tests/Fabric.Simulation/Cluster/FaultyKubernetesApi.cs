@@ -36,7 +36,9 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
     public Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion,
         CancellationToken cancellationToken)
         where T : class, IApiObject =>
-        ReadAsync($"LIST {kind}", () => _server.ListAsync(kind, query, limit, continueFrom, resourceVersion, CancellationToken.None),
+        ReadAsync($"LIST {kind}", () => resourceVersion == "0" && _state.Stale.Contains(Node)
+            ? Task.FromResult(new ObjectPage<T>([], "1", null))
+            : _server.ListAsync(kind, query, limit, continueFrom, resourceVersion, CancellationToken.None),
             cancellationToken);
 
     public Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
@@ -69,6 +71,7 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
         await foreach (var change in _server.WatchAsync(kind, query, resourceVersion, accepted, cancellationToken))
         {
             await WayAsync(cancellationToken);
+            await _state.WhileStaleAsync(Node, _process.Time, cancellationToken);
             if (_random.Chance(_state.Faults.WatchBreaks))
                 throw Failure(what, ApiFault.Unreachable, "the connection was lost", false);
             yield return change;

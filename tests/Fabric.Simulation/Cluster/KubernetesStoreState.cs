@@ -74,9 +74,40 @@ internal sealed class KubernetesStoreState : ClusterStoreState
         _ = Run.Loop.Run(async () => await _operator.PruneAsync(stream, through, CancellationToken.None));
     }
 
+    public override Action BackUp()
+    {
+        var backup = Objects();
+        return () =>
+        {
+            // As with a bumped revision: no watch sees the changes, and none can continue.
+            _api.CloseWatches();
+            Delete(1);
+            foreach (var (kind, stored) in backup)
+            {
+                var copy = (JsonObject)stored.DeepClone();
+                copy["metadata"]!.AsObject().Remove("resourceVersion");
+                _api.Create(kind, Namespace, copy, WriteOptions.None);
+            }
+            _api.Compact(_api.Revision);
+        };
+    }
+
+    public override void Delete(double share)
+    {
+        foreach (var (kind, stored) in Objects().Where(_ => Run.Random.Chance(share)))
+            _api.Delete(kind, Namespace, stored["metadata"]!["name"]!.GetValue<string>(), DeleteOptions.None);
+    }
+
+    private List<(ApiKind Kind, JsonObject Stored)> Objects() =>
+    [
+        .. ((string[])["journals", "journalsegments", "journalsnapshots"]).Select(plural => _api.Find("fabric.cni.dev", "v1alpha1", plural)!)
+            .Append(_api.Find("coordination.k8s.io", "v1", "leases")!)
+            .SelectMany(kind => _api.List(kind, new ListOptions(Namespace)).Items.Select(stored => (kind, stored))),
+    ];
+
     private Task Taken(ApiRequest request)
     {
-        if (request.Verb is "GET" or "LIST" or "WATCH" || request.Kind.Group != "fabric.cni.dev")
+        if (LosesEvents || request.Verb is "GET" or "LIST" or "WATCH" || request.Kind.Group != "fabric.cni.dev")
             return Task.CompletedTask;
         foreach (var journal in _journals.Read())
         {
@@ -93,6 +124,7 @@ internal sealed class KubernetesStoreState : ClusterStoreState
     {
         var head = Disk.ReadHeadAsync(journal.Stream, CancellationToken.None).Result;
         Run.Check(journal.Last >= head.LastSequenceNr, $"after {request}: {journal.Stream} ends at {journal.Last}, after {head.LastSequenceNr} before");
+        Run.Check(journal.Pruned <= head.LastSequenceNr, $"after {request}: {journal.Stream} is rebuilt only if the store has lost events");
         foreach (var commit in journal.Events.Where(e => e.SequenceNr > head.LastSequenceNr).GroupBy(e => e.CommitId))
         {
             var append = new Append(journal.Stream, commit.First().SequenceNr - 1, [.. commit.Select(Decoded)], Durability.Synced, []);

@@ -36,8 +36,8 @@ internal sealed class SimulatedCluster
         Networks = new NetworkLedger(run, shape.Quarantine * (1 - 2 * shape.Drift));
         Answers = new AnswerLedger(run, this);
         Store = shape.Store == StoreKind.Kubernetes
-            ? new KubernetesStoreState(run, shape.NewStreams.Catalog) { Written = Written }
-            : new ClusterStoreState(run) { Written = Written };
+            ? new KubernetesStoreState(run, shape.NewStreams.Catalog) { Written = Written, LosesEvents = shape.LosesEvents }
+            : new ClusterStoreState(run) { Written = Written, LosesEvents = shape.LosesEvents };
         Machines = [.. Enumerable.Range(0, size).Select(i => Machine(i, i < oldVersions))];
         Runtimes = [.. Machines.Select(m => new Runtime(run, m))];
     }
@@ -110,6 +110,8 @@ internal sealed class SimulatedCluster
 
     private void Written(Append append)
     {
+        if (Shape.LosesEvents)
+            return;
         Ledger.Record(append);
         Networks.Record(append);
         _addresses.Record(append);
@@ -121,6 +123,11 @@ internal sealed class SimulatedCluster
     {
         if (lender.Kind != "pool")
             return;
+        if (Shape.LosesEvents)
+        {
+            _run.Check(!Machines.Any(m => m != machine && m.Ledger.IsHeld(number)), $"{attachment} on {machine.Spec.Name} gets {number}, which another pod has");
+            return;
+        }
         var address = IpAddress.Parse(number);
         var network = lender.Key[..lender.Key.LastIndexOf('-')];
         if (network != "fabric")

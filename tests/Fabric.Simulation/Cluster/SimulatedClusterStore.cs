@@ -109,6 +109,15 @@ internal sealed class SimulatedClusterStore : IClusterStore, IStoreClient
         _process.Note($"store: {what}");
     }
 
+    public async ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken)
+    {
+        var what = $"replace {replacement.Expected.Stream}";
+        if (await LoseRequestAsync(what, cancellationToken) is { } lost)
+            throw new JournalException(what, lost, isTransient: true);
+        var isReplaced = _state.Replace(replacement);
+        return await LoseAnswerAsync(what, cancellationToken) is { } silent ? throw new JournalException(what, silent, isTransient: true) : isReplaced;
+    }
+
     public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
         CancellationToken cancellationToken) =>
         WriteLeaseAsync(name, () => _state.Disk.PutLeaseAsync(name, value, duration, expectedVersion, CancellationToken.None),
@@ -170,6 +179,7 @@ internal sealed class SimulatedClusterStore : IClusterStore, IStoreClient
                     if (!await changes.MoveNextAsync())
                         yield break;
                     await WayAsync(breaking.Token);
+                    await _state.WhileStaleAsync(Node, _process.Time, breaking.Token);
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {

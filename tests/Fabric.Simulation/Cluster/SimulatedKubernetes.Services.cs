@@ -48,7 +48,7 @@ internal sealed partial class SimulatedKubernetes
             : $"{asking} Services ask for addresses and show {string.Join(", ", shown.Select(s => $"{s.Key}: {s.Value}"))}";
     }
 
-    private ImmutableSortedDictionary<string, string> ShownByService() => _state.List(Services, new ListOptions()).Items.ToImmutableSortedDictionary(
+    public ImmutableSortedDictionary<string, string> ShownByService() => _state.List(Services, new ListOptions()).Items.ToImmutableSortedDictionary(
         s => s["metadata"]!["name"]!.ToString(),
         s => string.Join(',', (s["status"]?["loadBalancer"]?["ingress"]?.AsArray() ?? []).Select(i => i!["ip"])), StringComparer.Ordinal);
 }

@@ -18,6 +18,9 @@ internal sealed class MachineNetwork
     /// <summary>Machines whose packets pass only with their own source address, as in a cloud.</summary>
     public HashSet<SimulatedMachine> SourceChecked { get; } = [];
 
+    /// <summary>Machines whose agents reach all others, but not each other.</summary>
+    public HashSet<SimulatedMachine> Separated { get; } = [];
+
     /// <summary>UDP ports that a firewall blocks on all machines.</summary>
     public HashSet<int> BlockedPorts { get; } = [];
 
@@ -36,7 +39,7 @@ internal sealed class MachineNetwork
 
     /// <summary>A node's agent, if it runs and another machine reaches it.</summary>
     public SimulatedNode? FindAgent(NodeName node, SimulatedMachine asking) =>
-        _machines.Find(m => m.Spec.Name == node.Value && m != asking && IsPluggedIn(m) && IsPluggedIn(asking))?.Agent
+        _machines.Find(m => m.Spec.Name == node.Value && m != asking && IsPluggedIn(m) && IsPluggedIn(asking) && !Separated.IsSupersetOf([m, asking]))?.Agent
             is { Process: { IsAlive: true, IsPaused: false } } agent ? agent : null;
 
     /// <summary>Whether a machine with the address has power and hears the others.</summary>

@@ -51,7 +51,7 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
         run.Check(addresses.SetEquals(port!.Addresses), $"{attachment} was told {string.Join(", ", addresses)}, the journal has "
             + string.Join(", ", port.Addresses));
         // What somebody else took away is found within an audit, not by ADD.
-        if (machine.Switch.DisturbedAt + TimeSpan.FromMinutes(1) < began && !pod.Namespace.IsGone)
+        if (machine.Switch.DisturbedAt + TimeSpan.FromMinutes(1) < began && !pod.Namespace.IsGone && pod.Network is null)
             HostAudit.CheckForwards(run, machine, attachment);
         return true;
     }
@@ -121,7 +121,7 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
         sandbox is null ? CniNetNs.NotGiven : CniNetNs.Attached,
         new CniArgs(PodOf(attachment).Object, "", null, []),
         new CniConfiguration("1.1.0", new NetworkName("fabric"), "fabric-cni", "/cni.sock", 0, null, null, [], CniDns.Empty, null,
-            "digest", default),
+            "digest", default, PodOf(attachment).Network),
         ImmutableArray<AttachmentId>.Empty,
         "/opt/cni/bin",
         new CorrelationId($"call-{++_calls}"));
@@ -130,6 +130,9 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
     internal sealed class Pod
     {
         public required KernelState.PodNamespace Namespace { get; set; }
+
+        /// <summary>Null for the default network.</summary>
+        public NetworkName? Network { get; set; }
 
         /// <summary>Null outside Kubernetes.</summary>
         public PodRef? Object { get; set; }

@@ -56,6 +56,8 @@ internal sealed class SimulatedMachine
     /// <summary>The journal of Services. A power cut loses nothing of it.</summary>
     public MemoryJournal ServicesDisk { get; private set; } = new();
 
+    public MemoryCheckpoints Checkpoints { get; set; } = new();
+
     public KernelState Kernel { get; }
 
     public SwitchState Switch { get; }
@@ -223,6 +225,7 @@ internal sealed class SimulatedMachine
         _incarnation = 0;
         foreach (var feature in Features)
             feature.LoseFiles();
+        Checkpoints = new MemoryCheckpoints();
         ServicesDisk = new MemoryJournal();
         Disk = new MemoryJournal();
         Ledger = NewLedger();

@@ -152,7 +152,7 @@ internal sealed class SimulatedNode : ICniExecutor
     private void AddClusterMember(IServiceCollection services, NodeOptions options, NodeFold fold, Func<SimulatedProcess, IClusterStore> store)
     {
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
-            .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true))
+            .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true, _machine.Checkpoints))
             .AddSingleton<IMachineProbe>(Probe).AddSingleton<IVirtualIpDriver>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(

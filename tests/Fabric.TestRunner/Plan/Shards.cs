@@ -30,7 +30,7 @@ internal static class Shards
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),
         ("compatibility", 15, Needs.EarlierAgents, ["Compatibility/*", "FurtherInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
-        ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "Trace", "Cause", "Verify"]),
+        ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "StoreRecovery", "Trace", "Cause", "Verify"]),
     ];
 
     /// <summary>Repeats each feature's main path from the other shards. It shows quickly whether the native compiler has left out needed code.</summary>

@@ -27,6 +27,9 @@ public sealed unsafe class SqliteConnection : IDisposable
     /// <summary>Whether the file was opened for reading only, be it because its disk allows no more.</summary>
     public bool IsReadOnly => SqliteNative.IsReadOnly(_handle, "main") == 1;
 
+    /// <summary>Whether the open file was deleted, renamed or replaced.</summary>
+    public bool HasMoved => SqliteNative.FileControl(_handle, null, SqliteNative.FileHasMoved, out var moved) == SqliteNative.Ok && moved != 0;
+
     public int Changes => SqliteNative.Changes(_handle);
 
     /// <exception cref="JournalException">The file cannot be opened.</exception>

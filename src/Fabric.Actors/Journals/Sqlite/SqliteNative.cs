@@ -9,6 +9,8 @@ namespace Fabric.Actors;
 /// </remarks>
 public static unsafe partial class SqliteNative
 {
+    public const int FileHasMoved = 20;
+
     public const int Ok = 0, Busy = 5, Locked = 6, NoMemory = 7, ReadOnly = 8, Interrupt = 9, IoError = 10, Corrupt = 11, Full = 13,
         CannotOpen = 14, NotADatabase = 26, Row = 100, Done = 101;
 
@@ -91,6 +93,9 @@ public static unsafe partial class SqliteNative
 
     [LibraryImport(Library, EntryPoint = "sqlite3_busy_timeout")]
     public static partial int BusyTimeout(SqliteHandle database, int milliseconds);
+
+    [LibraryImport(Library, EntryPoint = "sqlite3_file_control")]
+    public static partial int FileControl(SqliteHandle database, byte* name, int operation, out int value);
 
     [LibraryImport(Library, EntryPoint = "sqlite3_wal_hook")]
     public static partial nint WalHook(

@@ -106,6 +106,7 @@ public sealed class EtcdClusterStore : IClusterStore
     {
         var next = Math.Max(fromSequenceNr, 1);
         var commits = FirstPage;
+        var rollback = new RollbackDetector(this);
         EtcdWatch? watch = null;
         try
         {
@@ -119,11 +120,7 @@ public sealed class EtcdClusterStore : IClusterStore
                         $"watch {stream}", token => ReadOrWatchAsync(stream, from, limit, token), null, cancellationToken);
                     if (page.Available > next)
                         throw new StreamGapException(stream, next, page.Available);
-                    if (page.Available < next && page.Events.IsEmpty)
-                    {
-                        throw new JournalException($"watch {stream}", $"it ends at event {page.Available - 1}, but event {next - 1} was there before: "
-                            + "was etcd restored from a backup?", isTransient: true);
-                    }
+                    await rollback.CheckAsync(page.Head, next, cancellationToken);
                     (events, commits) = (page.Events, page.NextLimit);
                 }
                 else
@@ -143,6 +140,7 @@ public sealed class EtcdClusterStore : IClusterStore
                     cancellationToken.ThrowIfCancellationRequested();
                     yield return e;
                     next = e.SequenceNr + 1;
+                    rollback.Delivered(e);
                 }
             }
         }
@@ -163,6 +161,9 @@ public sealed class EtcdClusterStore : IClusterStore
 
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) => await _loop.TryAsync(
         $"prune {stream}", token => _snapshots.PruneAsync(stream, throughSequenceNr, token), null, cancellationToken);
+
+    public async ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) => await _loop.TryAsync(
+        $"replace {replacement.Expected.Stream}", token => _snapshots.ReplaceAsync(replacement, token), null, cancellationToken);
 
     public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
         CancellationToken cancellationToken) => _leases.PutLeaseAsync(name, value, duration, expectedVersion, cancellationToken);
@@ -246,7 +247,11 @@ public sealed class EtcdClusterStore : IClusterStore
         var events = ImmutableArray.CreateBuilder<EventEnvelope>();
         foreach (var change in changes)
         {
-            foreach (var e in EtcdRecords.Decode(stream, change.Kv).Where(e => e.SequenceNr >= next))
+            // A commit without events marks a replacement. One that begins the stream again follows a deletion, which this watch does not receive.
+            var commit = EtcdRecords.Decode(stream, change.Kv);
+            if (commit.IsEmpty || commit[0].SequenceNr == 1 && next > 1)
+                return null;
+            foreach (var e in commit.Where(e => e.SequenceNr >= next))
             {
                 if (e.SequenceNr != next)
                     return null;
@@ -284,12 +289,13 @@ public sealed class EtcdClusterStore : IClusterStore
             events.IsEmpty ? first : events[^1].SequenceNr + 1,
             range.More,
             nextLimit,
-            answer.Header.Revision);
+            answer.Header.Revision,
+            known.Head.For(stream));
     }
 
     /// <param name="Available">The first existing event from the requested number on. If there is none, the number after the head's.</param>
     /// <param name="Next">Where the next page begins.</param>
     /// <param name="NextLimit">How many commits it should take, going by the size of these.</param>
     private sealed record Page(
-        ImmutableArray<EventEnvelope> Events, long Available, long Next, bool More, int NextLimit, long Revision);
+        ImmutableArray<EventEnvelope> Events, long Available, long Next, bool More, int NextLimit, long Revision, StreamHead Head);
 }

@@ -100,6 +100,9 @@ internal static class EtcdRecords
         }
     }
 
+    public static byte[] EncodeEmpty(CommitId commit, long first) =>
+        JsonSerializer.SerializeToUtf8Bytes(new EtcdCommit(commit.ToString(), first, []), EtcdRecordJson.Default.EtcdCommit);
+
     public static byte[] Encode(EtcdHead head) => JsonSerializer.SerializeToUtf8Bytes(head, EtcdRecordJson.Default.EtcdHead);
 
     public static EtcdHead Moved(EtcdHead head, PersistenceId stream, long last, CommitId commit) => head with

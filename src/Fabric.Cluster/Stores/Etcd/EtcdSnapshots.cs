@@ -82,6 +82,26 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
         throw new JournalException($"save snapshot of {stream}", $"others changed its head {EtcdHeads.MaxMoves} times meanwhile", isTransient: true);
     }
 
+    public async Task<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken)
+    {
+        var snapshot = replacement.Snapshot;
+        var (stream, last) = (snapshot.Stream, snapshot.SequenceNr);
+        var known = await heads.ReadAsync(stream, cancellationToken);
+        if (!replacement.Expects(known.Head.For(stream)))
+            return false;
+        var reference = Reference(snapshot);
+        await WritePartsAsync(snapshot, reference, cancellationToken);
+        var moved = EtcdRecords.Moved(EtcdHead.Empty, stream, last, replacement.Commit) with { Pruned = last, Snapshot = reference };
+        // Watches receive only commits, so an empty one wakes them.
+        var marker = EtcdRequests.Put(keys.Commit(stream, last), EtcdRecords.EncodeEmpty(replacement.Commit, last));
+        var (_, now) = await heads.MoveAsync(stream, known, moved, marker, cancellationToken);
+        if (now.Head != moved)
+            return false;
+        await DeleteAsync(keys.CommitsBegin(stream), keys.Commit(stream, last + 1), cancellationToken);
+        await DeleteAsync(keys.SnapshotsBegin(stream), keys.SnapshotsAt(stream, last), cancellationToken);
+        return true;
+    }
+
     private async Task WritePartsAsync(Snapshot snapshot, EtcdSnapshotRef reference, CancellationToken cancellationToken)
     {
         for (var part = 0; part < reference.Parts; part++)
@@ -122,5 +142,5 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
     }
 
     private static JournalException Damaged(PersistenceId stream, string what) =>
-        new($"read snapshot of {stream}", what, isTransient: false);
+        new($"read snapshot of {stream}", what, isTransient: false) { IsIncomplete = true };
 }

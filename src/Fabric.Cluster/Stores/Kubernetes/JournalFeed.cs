@@ -27,6 +27,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
 
     private const int FailuresUntilTold = 2;
     private const int PageObjects = 50;
+    private const int RecentCommits = 16;
 
     private readonly List<JournalWatch> _watches = [];
     private readonly Dictionary<string, JournalObject> _newest = new(StringComparer.Ordinal);
@@ -62,13 +63,8 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     /// <summary>Gives the watches a journal that was read or written elsewhere, so that they need not wait for the feed.</summary>
     public void Offer(JournalObject journal)
     {
-        var name = journal.Metadata.Name!;
-        if (_watches.Count == 0 || _newest.TryGetValue(name, out var before)
-            && Number(before.Metadata.ResourceVersion) >= Number(journal.Metadata.ResourceVersion))
-            return;
-        _newest[name] = journal;
-        foreach (var watch in _watches.Where(w => w.Name == name))
-            watch.Take(journal);
+        if (!_newest.TryGetValue(journal.Metadata.Name!, out var before) || Continues(journal, before))
+            Deliver(journal);
     }
 
     public void FailAll(JournalException failure)
@@ -175,7 +171,51 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
                 "watch", "the API server's resource version went back: was its etcd restored from a backup?", isTransient: true));
         }
         See(page.ResourceVersion);
-        listed.ForEach(Offer);
+        var byName = listed.ToDictionary(j => j.Metadata.Name!, StringComparer.Ordinal);
+        foreach (var (name, before) in _newest.Where(j => Number(j.Value.Metadata.ResourceVersion) <= Number(page.ResourceVersion)).ToList())
+        {
+            if (!byName.TryGetValue(name, out var journal))
+                Fail(name, "was deleted");
+            else if (!Continues(journal, before))
+                Fail(name, "changed while the watch was interrupted");
+        }
+
+        listed.ForEach(Deliver);
+    }
+
+    /// <summary>Whether the journal itself proves that it has all events of an earlier version.</summary>
+    private static bool Continues(JournalObject journal, JournalObject before) => before.Spec is null or { Last: 0 }
+        || journal.Spec is { } spec && (spec.Commit == before.Spec.Commit || !spec.Tail.IsDefault && spec.Tail.Any(c => c.Commit == before.Spec.Commit));
+
+    private void Deliver(JournalObject journal)
+    {
+        var name = journal.Metadata.Name!;
+        var before = _newest.GetValueOrDefault(name);
+        if (_watches.Count == 0 || before is not null && Number(before.Metadata.ResourceVersion) >= Number(journal.Metadata.ResourceVersion))
+            return;
+        if (journal.Spec?.Last < before?.Spec?.Last)
+            Fail(name, "has lost events");
+        else
+            journal = WithRecentCommits(journal, before);
+        _newest[name] = journal;
+        foreach (var watch in _watches.Where(w => w.Name == name))
+            watch.Take(journal);
+    }
+
+    /// <summary>Keeps commits that have just left the tail, so that a watcher that skips a version need not read a segment.</summary>
+    private static JournalObject WithRecentCommits(JournalObject journal, JournalObject? before)
+    {
+        if (journal.Spec is not { Tail.IsDefaultOrEmpty: false } spec || before?.Spec is not { Tail.IsDefault: false } earlier
+            || earlier.Last + 1 < spec.TailFirst)
+            return journal;
+        return journal with { Spec = spec with { Tail = [.. earlier.Tail.Where(c => c.Last < spec.TailFirst).TakeLast(RecentCommits), .. spec.Tail] } };
+    }
+
+    private void Fail(string name, string reason)
+    {
+        _newest.Remove(name);
+        foreach (var watch in _watches.Where(w => w.Name == name))
+            watch.Fail(new JournalException("watch", $"the journal {name} {reason}", isTransient: true));
     }
 
     private void Take(WatchEvent<JournalObject> change)
@@ -183,13 +223,11 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
         switch (change)
         {
             case WatchEvent<JournalObject>.Put { Object: var journal }:
-                Offer(journal);
+                Deliver(journal);
                 See(journal.Metadata.ResourceVersion);
                 break;
             case WatchEvent<JournalObject>.Deleted { Object: var journal }:
-                _newest.Remove(journal.Metadata.Name!);
-                foreach (var watch in _watches.Where(w => w.Name == journal.Metadata.Name))
-                    watch.Fail(new JournalException("watch", $"the journal {watch.Name} was deleted", isTransient: true));
+                Fail(journal.Metadata.Name!, "was deleted");
                 See(journal.Metadata.ResourceVersion);
                 break;
             case WatchEvent<JournalObject>.Bookmark { ResourceVersion: var version }:

@@ -3,20 +3,18 @@ using System.Collections.Immutable;
 namespace Fabric.Cluster;
 
 /// <summary>Where an append's commit goes, and which commits leave the tail for it.</summary>
-/// <param name="TakesNewest">
-/// Whether the newest segment is written again, with its own commits before the spilled ones, because it is not full yet.
-/// </param>
+/// <param name="MergedSegments">How many of the newest segments are written again, together with the spilled commits.</param>
 /// <param name="Spilled">The commits that go to segments; empty if the tail has room.</param>
 /// <param name="Tail">The commits that the journal itself holds from now on.</param>
-internal sealed record JournalPlan(bool TakesNewest, ImmutableArray<StoredCommit> Spilled, ImmutableArray<StoredCommit> Tail, int TailSize)
+internal sealed record JournalPlan(int MergedSegments, ImmutableArray<StoredCommit> Spilled, ImmutableArray<StoredCommit> Tail, int TailSize)
 {
     private const int CommitOverhead = 100;
 
     public static JournalPlan For(JournalSpec head, StoredCommit next, JournalSizes sizes)
     {
         var size = JournalRecords.StoredBytes(next);
-        if (head.TailBytes + size <= sizes.TailBytes)
-            return new JournalPlan(false, [], head.Tail.Add(next), head.TailBytes + size);
+        if (head.TailBytes + size <= sizes.TailBytes && (!sizes.IsCompact || head.Tail.IsEmpty))
+            return new JournalPlan(0, [], head.Tail.Add(next), head.TailBytes + size);
         var all = head.Tail.Add(next);
         var (kept, bytes) = (0, 0);
         // The newest commit stays if it fits into the tail at all. Earlier ones stay as far as there is room.
@@ -28,9 +26,14 @@ internal sealed record JournalPlan(bool TakesNewest, ImmutableArray<StoredCommit
             bytes += more;
         }
         var spilled = all[..^kept];
-        var takesNewest = head.Segments is [.., var newest] && newest.Bytes < sizes.SegmentBytes
-            && newest.Bytes + (long)spilled.Sum(JournalRecords.StoredBytes) <= sizes.MaxSegmentBytes;
-        return new JournalPlan(takesNewest, spilled, all[^kept..], bytes);
+        var room = sizes.MaxSegmentBytes - (long)spilled.Sum(JournalRecords.StoredBytes);
+        var merged = head.Segments switch
+        {
+            [.., var newest] when newest.Bytes < sizes.SegmentBytes && newest.Bytes <= room => 1,
+            [.., var before, var newest] when sizes.IsCompact && before.Bytes + newest.Bytes <= room => 2,
+            _ => 0,
+        };
+        return new JournalPlan(merged, spilled, all[^kept..], bytes);
     }
 
     /// <summary>Commits in pieces for one segment each; one that is too large is divided between its events.</summary>

@@ -26,9 +26,6 @@ public sealed class KubernetesClusterStore : IClusterStore
     /// <summary>Two renewals fit into the usual duration of a lease, 10 s, so that one may fail.</summary>
     public static readonly TimeSpan LeaseDeadline = TimeSpan.FromSeconds(4);
 
-    /// <summary>The most times that a journal may move during one write. It moves more than a few times only if something keeps moving it.</summary>
-    private const int MaxHeadMoves = 16;
-
     private readonly IAsyncDisposable? _owned;
     private readonly JournalSizes _sizes;
     private readonly JournalNames _names;
@@ -36,6 +33,7 @@ public sealed class KubernetesClusterStore : IClusterStore
     private readonly JournalFeed _feed;
     private readonly KubernetesParts _parts;
     private readonly KubernetesJournals _journals;
+    private readonly KubernetesSnapshots _snapshots;
     private readonly KubernetesLeaseStore _leases;
     private Task _watching = Task.CompletedTask;
 
@@ -49,6 +47,7 @@ public sealed class KubernetesClusterStore : IClusterStore
         _feed = new JournalFeed(api, _names.Journals, time, _loop.Post);
         _parts = new KubernetesParts(api, _names);
         _journals = new KubernetesJournals(api, _names, _feed, _parts, _loop);
+        _snapshots = new KubernetesSnapshots(_journals, _parts);
         _leases = new KubernetesLeaseStore(api, _names, time, _loop);
     }
 
@@ -114,10 +113,7 @@ public sealed class KubernetesClusterStore : IClusterStore
         {
             (watch, var known) = await _loop.TryAsync($"watch {stream}", token => BeginWatchAsync(stream, token), Deadline, cancellationToken);
             if (known.Head.Last + 1 < next)
-            {
-                throw new JournalException($"watch {stream}", $"it ends at event {known.Head.Last}, but event {next - 1} was there before: was the "
-                    + "cluster's etcd restored from a backup?", isTransient: true);
-            }
+                throw RollbackDetector.Failure(stream.Value, next - 1);
             while (true)
             {
                 if (known.Head.Pruned >= next)
@@ -150,16 +146,19 @@ public sealed class KubernetesClusterStore : IClusterStore
     }
 
     public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) => await _loop.TryAsync(
-        $"read snapshot of {stream}", token => ReadAnySnapshotAsync(stream, token), Deadline, cancellationToken);
+        $"read snapshot of {stream}", token => _snapshots.ReadAsync(stream, token), Deadline, cancellationToken);
 
     public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
         AppendChecks.Check(snapshot);
-        await _loop.TryAsync($"save snapshot of {snapshot.Stream}", token => SaveAsync(snapshot, token), Deadline, cancellationToken);
+        await _loop.TryAsync($"save snapshot of {snapshot.Stream}", token => _snapshots.SaveAsync(snapshot, token), Deadline, cancellationToken);
     }
 
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) => await _loop.TryAsync(
-        $"prune {stream}", token => DropAsync(stream, throughSequenceNr, token), Deadline, cancellationToken);
+        $"prune {stream}", token => _snapshots.PruneAsync(stream, throughSequenceNr, token), Deadline, cancellationToken);
+
+    public async ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) => await _loop.TryAsync(
+        $"replace {replacement.Expected.Stream}", token => _snapshots.ReplaceAsync(replacement, token), Deadline, cancellationToken);
 
     public ValueTask<LeaseOutcome> PutLeaseAsync(
         string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion, CancellationToken cancellationToken) =>
@@ -198,7 +197,7 @@ public sealed class KubernetesClusterStore : IClusterStore
         try
         {
             var known = await _journals.ExpectAsync(stream, append.ExpectedSequenceNr, cancellationToken);
-            for (var moves = 0; moves < MaxHeadMoves; moves++)
+            for (var moves = 0; moves < KubernetesJournals.MaxMoves; moves++)
             {
                 if (known.Head.Last != append.ExpectedSequenceNr)
                     return new AppendOutcome.Conflict(JournalRecords.Head(stream, known.Head));
@@ -216,7 +215,7 @@ public sealed class KubernetesClusterStore : IClusterStore
                 // A snapshot or a pruning moves the head too, without adding an event.
                 known = now;
             }
-            return new AppendOutcome.Unknown($"others changed the journal of {stream} {MaxHeadMoves} times meanwhile");
+            return new AppendOutcome.Unknown($"others changed the journal of {stream} {KubernetesJournals.MaxMoves} times meanwhile");
         }
         catch (KubernetesException e)
         {
@@ -234,20 +233,20 @@ public sealed class KubernetesClusterStore : IClusterStore
         PersistenceId stream, KnownJournal known, StoredCommit commit, CancellationToken cancellationToken)
     {
         var head = known.Head;
-        var plan = JournalPlan.For(head, commit, _sizes);
+        var plan = JournalPlan.For(head, commit, _sizes.For(stream));
         var moved = head with { Tail = plan.Tail, TailBytes = plan.TailSize };
         if (plan.Spilled.IsEmpty)
             return (true, moved);
         if (await _journals.LeaveBehindAsync(stream, known, cancellationToken))
             return (false, head);
         IEnumerable<StoredCommit> commits = plan.Spilled;
-        if (plan.TakesNewest)
+        for (var i = 1; i <= plan.MergedSegments; i++)
         {
-            if (await _parts.ReadSegmentAsync(stream, head.Segments[^1], cancellationToken) is not { } newest)
+            if (await _parts.ReadSegmentAsync(stream, head.Segments[^i], cancellationToken) is not { } earlier)
                 return (false, head);
-            commits = newest.Concat(commits);
+            commits = earlier.Concat(commits);
         }
-        var segments = (plan.TakesNewest ? head.Segments[..^1] : head.Segments).ToBuilder();
+        var segments = head.Segments[..^plan.MergedSegments].ToBuilder();
         foreach (var piece in JournalPlan.Pieces(commits, _sizes))
         {
             segments.Add(await _journals.WritePartsAsync(stream, known.Version,
@@ -255,77 +254,6 @@ public sealed class KubernetesClusterStore : IClusterStore
         }
         return (true, moved with { Segments = segments.ToImmutable(), SegmentCount = segments.Count });
     }
-
-    private async Task<Snapshot?> ReadAnySnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
-    {
-        SnapshotRef? missing = null;
-        while (true)
-        {
-            if ((await _journals.ReadAsync(stream, cancellationToken)).Head.Snapshot is not { } stored)
-                return null;
-            if (stored == missing)
-                throw Damaged(stream, $"the snapshot at {stored.SequenceNr}, to which its journal refers, is incomplete");
-            if (await _parts.ReadSnapshotAsync(stream, stored, cancellationToken) is not { } payload)
-            {
-                // Either two newer snapshots have followed meanwhile, or this one is lost. Reading the journal again tells which.
-                missing = stored;
-                continue;
-            }
-            var snapshot = new Snapshot(stream, stored.SequenceNr, stored.Manifest, Hlc.Parse(stored.Hlc), payload);
-            return JournalRows.SnapshotChecksum(snapshot) == stored.Crc32C
-                ? snapshot
-                : throw Damaged(stream, $"the snapshot at {stored.SequenceNr} does not match its checksum");
-        }
-    }
-
-    private async Task<bool> SaveAsync(Snapshot snapshot, CancellationToken cancellationToken)
-    {
-        var stream = snapshot.Stream;
-        var known = await _journals.ReadAsync(stream, cancellationToken);
-        for (var moves = 0; moves < MaxHeadMoves; moves++)
-        {
-            var head = known.Head;
-            if (snapshot.SequenceNr > head.Last)
-                throw AppendChecks.SnapshotAhead(snapshot, head.Last);
-            if (snapshot.SequenceNr < head.SnapshotNr)
-                return false;
-            if (await _journals.LeaveBehindAsync(stream, known, cancellationToken))
-            {
-                known = await _journals.ReadOtherAsync(stream, known, cancellationToken);
-                continue;
-            }
-            // The parts are written again for each version of the journal, because those for an earlier one may be deleted as garbage.
-            var version = known.Version;
-            var reference = await _journals.WritePartsAsync(
-                stream, version, () => _parts.WriteSnapshotAsync(snapshot, version, cancellationToken));
-            // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
-            var previous = head.SnapshotNr == snapshot.SequenceNr ? head.Previous : head.Snapshot;
-            (var done, known) = await _journals.MoveAsync(
-                stream, known, head with { Snapshot = reference, Previous = previous }, cancellationToken);
-            if (done || known.Head.Snapshot == reference)
-                return true;
-        }
-        throw new JournalException($"save snapshot of {stream}", $"others changed its journal {MaxHeadMoves} times meanwhile", isTransient: true);
-    }
-
-    private async Task<bool> DropAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
-    {
-        var known = await _journals.ReadAsync(stream, cancellationToken);
-        for (var moves = 0; moves < MaxHeadMoves; moves++)
-        {
-            if (known.Head.SnapshotNr < through)
-                throw AppendChecks.PruneWithoutSnapshot(stream, through, known.Head.SnapshotNr);
-            if (known.Head.Pruned >= through)
-                return true;
-            (var done, known) = await _journals.MoveAsync(stream, known, JournalPlan.Pruned(known.Head, through), cancellationToken);
-            if (done)
-                return true;
-        }
-        throw new JournalException($"prune {stream}", $"others changed its journal {MaxHeadMoves} times meanwhile", isTransient: true);
-    }
-
-    private static JournalException Damaged(PersistenceId stream, string what) =>
-        new($"read snapshot of {stream}", what, isTransient: false);
 
     /// <summary>Reads this journal, then joins the feed of all journals.</summary>
     /// <remarks>A change after the read is newer than it, so the feed brings the change or has it already.</remarks>
@@ -344,7 +272,7 @@ public sealed class KubernetesClusterStore : IClusterStore
         {
             var head = known.Head;
             var first = Math.Max(from, head.Pruned + 1);
-            if (head.Segments.FirstOrDefault(s => s.Last >= first) is not { } segment)
+            if (first >= head.TailFirst || head.Segments.FirstOrDefault(s => s.Last >= first) is not { } segment)
                 return new Page(JournalRecords.Events(stream, head.Tail, first), head.Last + 1, known);
             if (await _parts.ReadSegmentAsync(stream, segment, cancellationToken) is { } commits)
                 return new Page(JournalRecords.Events(stream, commits, first), segment.Last + 1, known);

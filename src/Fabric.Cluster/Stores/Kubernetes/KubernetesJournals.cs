@@ -13,6 +13,9 @@ namespace Fabric.Cluster;
 /// </remarks>
 internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names, JournalFeed feed, KubernetesParts parts, StoreLoop loop)
 {
+    /// <summary>The limit on conflicts during one write.</summary>
+    public const int MaxMoves = 16;
+
     private readonly Dictionary<PersistenceId, KnownJournal> _heads = [];
     private readonly HashSet<PersistenceId> _swept = [];
     private readonly Dictionary<PersistenceId, string> _left = [];
@@ -50,7 +53,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         return now.Version != known.Version
             ? now
             : throw new JournalException($"read {stream}", $"a segment of the journal {known.Metadata.Name} is missing",
-                isTransient: false);
+                isTransient: false) { IsIncomplete = true };
     }
 
     /// <summary>Replaces the known head, if it is still the stored one.</summary>
@@ -64,7 +67,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         try
         {
             var stored = known.IsThere
-                ? await api.ReplaceAsync(JournalObject.Resource, new JournalObject(known.Metadata, moved), null, cancellationToken)
+                ? await api.ReplaceAsync(JournalObject.Resource, new(known.Metadata with { ClearsManagedFields = true }, moved), null, cancellationToken)
                 : await api.CreateAsync(JournalObject.Resource, new JournalObject(known.Metadata, moved), cancellationToken);
             now = new KnownJournal(moved, stored.Metadata);
             _heads[stream] = now;

@@ -26,31 +26,24 @@ public sealed class SqliteClusterStore : IClusterStore
 
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>All processes must have closed a deleted file before one opens the next: both would use the same shared memory file.</summary>
+    private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
-    private readonly SqliteConnection _connection;
-    private readonly JournalRows _rows;
-    private readonly SqliteStreamTables _streams;
-    private readonly SqliteLeaseTable _leases;
-    private readonly SqliteStatement _dataVersion;
-    private readonly SqliteStatement _begin;
-    private readonly SqliteStatement _commit;
+    private readonly string _path;
+    private readonly string _cluster;
+    private readonly TimeProvider _time;
     private readonly EventLoop? _loop;
     private readonly ChangeSignal _changed = new();
     private readonly ITimer _poll;
-    private long _lastDataVersion;
+    private SqliteClusterSession? _session;
+    private long _movedAt;
     private bool _isClosed;
 
-    private SqliteClusterStore(SqliteConnection connection, string cluster, TimeProvider time, EventLoop? loop)
+    private SqliteClusterStore(string path, string cluster, TimeProvider time, EventLoop? loop)
     {
-        _connection = connection;
-        _loop = loop;
-        _rows = new JournalRows(connection, $"{cluster}/");
-        _begin = connection.Prepare("BEGIN IMMEDIATE");
-        _commit = connection.Prepare("COMMIT");
-        _streams = new SqliteStreamTables(connection, _rows);
-        _leases = new SqliteLeaseTable(connection, $"{cluster}/");
-        _dataVersion = connection.Prepare("PRAGMA data_version");
-        _lastDataVersion = _dataVersion.Scalar() ?? 0;
+        (_path, _cluster, _time, _loop) = (path, cluster, time, loop);
+        _session = SqliteClusterSession.Open(path, cluster);
         _poll = time.CreateTimer(_ => Poll(), null, PollInterval, PollInterval);
     }
 
@@ -64,26 +57,17 @@ public sealed class SqliteClusterStore : IClusterStore
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         ArgumentException.ThrowIfNullOrEmpty(cluster);
-        var connection = SqliteClusterFile.Open(path, Deadline);
-        try
-        {
-            return new SqliteClusterStore(connection, cluster, time, loop);
-        }
-        catch (JournalException)
-        {
-            connection.Dispose();
-            throw;
-        }
+        return new SqliteClusterStore(path, cluster, time, loop);
     }
 
     public ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
         AppendChecks.Check(append);
-        return Write<AppendOutcome>(() => _streams.Apply(append), reason => new AppendOutcome.Unknown(reason), cancellationToken);
+        return Write<AppendOutcome>(s => s.Streams.Apply(append), reason => new AppendOutcome.Unknown(reason), cancellationToken);
     }
 
     public ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        Read(() => _rows.Head(stream), cancellationToken);
+        Read(s => s.Rows.Head(stream), cancellationToken);
 
     public async IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -91,7 +75,7 @@ public sealed class SqliteClusterStore : IClusterStore
         while (true)
         {
             var from = fromSequenceNr;
-            var events = await Read(() => _streams.Events(stream, from), cancellationToken);
+            var events = await Read(s => s.Streams.Events(stream, from), cancellationToken);
             foreach (var e in events)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -107,13 +91,15 @@ public sealed class SqliteClusterStore : IClusterStore
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var next = Math.Max(fromSequenceNr, 1);
+        var rollback = new RollbackDetector(this);
         while (true)
         {
             var seen = _changed.Count;
             var from = next;
             // The head is read first, so that an append by another process in between never looks like a gap.
-            var (last, events) = await Read(() => (_rows.Head(stream).LastSequenceNr, _streams.Events(stream, from)), cancellationToken);
-            var available = events.Count > 0 ? events[0].SequenceNr : last + 1;
+            var (head, events) = await Read(s => (s.Rows.Head(stream), s.Streams.Events(stream, from)), cancellationToken);
+            await rollback.CheckAsync(head, next, cancellationToken);
+            var available = events.Count > 0 ? events[0].SequenceNr : head.LastSequenceNr + 1;
             if (available > next)
                 throw new StreamGapException(stream, next, available);
             foreach (var e in events)
@@ -128,31 +114,34 @@ public sealed class SqliteClusterStore : IClusterStore
     }
 
     public ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        Read(() => _rows.Snapshot(stream, long.MaxValue), cancellationToken);
+        Read(s => s.Rows.Snapshot(stream, long.MaxValue), cancellationToken);
 
     public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
         AppendChecks.Check(snapshot);
-        await Run(() => Transact(() => _streams.SaveSnapshot(snapshot)), cancellationToken);
+        await Run(() => Transact(s => s.Streams.SaveSnapshot(snapshot)), cancellationToken);
     }
 
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
-        await Run(() => Transact(() => _streams.Prune(stream, throughSequenceNr)), cancellationToken);
+        await Run(() => Transact(s => s.Streams.Prune(stream, throughSequenceNr)), cancellationToken);
+
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        Run(() => Transact(s => s.Streams.Replace(replacement)), cancellationToken);
 
     public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
         CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(duration, TimeSpan.Zero);
-        return Write(() => _leases.Write(name, duration, value, expectedVersion), Unknown, cancellationToken);
+        return Write(s => s.Leases.Write(name, duration, value, expectedVersion), Unknown, cancellationToken);
     }
 
     public ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken) =>
-        Write(() => _leases.Write(name, TimeSpan.Zero, null, expectedVersion), Unknown, cancellationToken);
+        Write(s => s.Leases.Write(name, TimeSpan.Zero, null, expectedVersion), Unknown, cancellationToken);
 
     public async ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken)
     {
-        var changes = await Read(() => _leases.ChangesSince(prefix, 0), cancellationToken);
+        var changes = await Read(s => s.Leases.ChangesSince(prefix, 0), cancellationToken);
         return [.. changes.Select(c => c.Lease).OfType<Lease>()];
     }
 
@@ -166,7 +155,9 @@ public sealed class SqliteClusterStore : IClusterStore
             var since = Math.Max(known, 0);
             // The counter is read first. A lease that is written in between has a higher version and comes again, which does no harm.
             var (version, changes) = await Read(
-                () => (_leases.ReadVersion(), _leases.ChangesSince(prefix, since)), cancellationToken);
+                s => (s.Leases.ReadVersion(), s.Leases.ChangesSince(prefix, since)), cancellationToken);
+            if (version < known)
+                throw new JournalException("watch leases", "the store was restored from a backup", isTransient: true);
             if (known < 0)
                 yield return new LeaseChanges(true, [.. changes.Where(c => c.Lease is not null)]);
             else if (!changes.IsEmpty)
@@ -184,7 +175,7 @@ public sealed class SqliteClusterStore : IClusterStore
             if (_isClosed)
                 return;
             _isClosed = true;
-            _connection.Dispose();
+            _session?.Dispose();
         }
         _changed.Raise();
     }
@@ -198,14 +189,12 @@ public sealed class SqliteClusterStore : IClusterStore
             return;
         try
         {
-            if (_isClosed || _dataVersion.Scalar() is { } version && version == _lastDataVersion)
+            if (_isClosed || _session is null || !Session().PollChanges())
                 return;
-            _lastDataVersion = _dataVersion.Scalar() ?? 0;
         }
         catch (JournalException)
         {
             // The watchers are woken, so that their own reads fail and give the reason.
-            _lastDataVersion = -1;
         }
         finally
         {
@@ -216,7 +205,7 @@ public sealed class SqliteClusterStore : IClusterStore
 
     /// <summary>Carries out a write as one transaction.</summary>
     /// <param name="unknown">Makes the answer when SQLite fails, also in COMMIT: it may have happened or not.</param>
-    private ValueTask<T> Write<T>(Func<T> work, Func<string, T> unknown, CancellationToken cancellationToken) => Run(() =>
+    private ValueTask<T> Write<T>(Func<SqliteClusterSession, T> work, Func<string, T> unknown, CancellationToken cancellationToken) => Run(() =>
     {
         try
         {
@@ -228,37 +217,20 @@ public sealed class SqliteClusterStore : IClusterStore
         }
     }, cancellationToken);
 
-    private T Transact<T>(Func<T> work)
+    private T Transact<T>(Func<SqliteClusterSession, T> work)
     {
         T result;
         lock (_gate)
-        {
-            CheckOpen();
-            try
-            {
-                _begin.Run();
-                result = work();
-                _commit.Run();
-            }
-            catch (JournalException)
-            {
-                _rows.Forget();
-                _connection.Rollback();
-                throw;
-            }
-        }
+            result = Session().Transact(work);
         _changed.Raise();
         return result;
     }
 
     /// <summary>Carries out a read; a failure reaches the caller as it is.</summary>
-    private ValueTask<T> Read<T>(Func<T> work, CancellationToken cancellationToken) => Run(() =>
+    private ValueTask<T> Read<T>(Func<SqliteClusterSession, T> work, CancellationToken cancellationToken) => Run(() =>
     {
         lock (_gate)
-        {
-            CheckOpen();
-            return work();
-        }
+            return work(Session());
     }, cancellationToken);
 
     private async ValueTask<T> Run<T>(Func<T> work, CancellationToken cancellationToken)
@@ -267,9 +239,27 @@ public sealed class SqliteClusterStore : IClusterStore
         return _loop is null ? work() : await _loop.RunAsync(() => Task.FromResult(work()));
     }
 
-    private void CheckOpen()
+    /// <summary>The connection to the file that is at the path now.</summary>
+    private SqliteClusterSession Session()
     {
         if (_isClosed)
-            throw new JournalException(_connection.Path, "the store has been closed", isTransient: false);
+            throw new JournalException(_path, "the store has been closed", isTransient: false);
+        if (_session is { HasMoved: true })
+        {
+            _session.Dispose();
+            (_session, _movedAt) = (null, _time.GetTimestamp());
+            _changed.Raise();
+        }
+
+        if (_session is null && _time.GetElapsedTime(_movedAt) < ReopenDelay)
+            throw new JournalException(_path, $"{_path} was deleted or replaced", isTransient: true);
+        try
+        {
+            return _session ??= SqliteClusterSession.Open(_path, _cluster);
+        }
+        catch (JournalException e)
+        {
+            throw new JournalException(_path, e.Message, isTransient: true, e);
+        }
     }
 }

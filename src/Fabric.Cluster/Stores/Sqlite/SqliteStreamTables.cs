@@ -82,19 +82,30 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
         if (head.LastSequenceNr != append.ExpectedSequenceNr)
             return new AppendOutcome.Conflict(head);
         var commit = append.CommitId;
-        var stream = append.Stream.Value;
-        var pid = rows.Streams.Intern(stream);
+        var pid = rows.Streams.Intern(append.Stream.Value);
         var writer = rows.Writers.Intern(commit.Writer);
         foreach (var e in append.Events)
             Insert(e, pid, writer);
-        (head.LastCommitId is null ? _newHead : _moveHead)
-            .Bind(1, append.LastSequenceNr).Bind(2, writer).Bind(3, commit.Incarnation).Bind(4, commit.Counter)
-            .Bind(5, JournalRows.HeadChecksum(stream, append.LastSequenceNr, commit))
-            .Bind(6, pid)
-            .Run();
+        MoveHead(head, append.LastSequenceNr, commit);
         return new AppendOutcome.Appended(
             new StreamHead(append.Stream, append.LastSequenceNr, commit, head.SnapshotSequenceNr), 0);
     }
+
+    public bool Replace(StreamReplacement replacement)
+    {
+        var snapshot = replacement.Snapshot;
+        var head = rows.Head(snapshot.Stream);
+        if (!replacement.Expects(head))
+            return false;
+        MoveHead(head, snapshot.SequenceNr, replacement.Commit);
+        return SaveSnapshot(snapshot) && Prune(snapshot.Stream, snapshot.SequenceNr);
+    }
+
+    private void MoveHead(StreamHead head, long last, CommitId commit) => (head.LastCommitId is null ? _newHead : _moveHead)
+        .Bind(1, last).Bind(2, rows.Writers.Intern(commit.Writer)).Bind(3, commit.Incarnation).Bind(4, commit.Counter)
+        .Bind(5, JournalRows.HeadChecksum(head.Stream.Value, last, commit))
+        .Bind(6, rows.Streams.Intern(head.Stream.Value))
+        .Run();
 
     private void Insert(EventEnvelope e, long pid, long writer)
     {

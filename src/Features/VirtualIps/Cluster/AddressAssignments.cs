@@ -12,7 +12,7 @@ namespace Fabric.VirtualIps;
 /// The leader supplies the addresses and nodes. A failure is reported by the first node that detects it, the failed node or another, so that failover need not
 /// wait for a new leader. An address moves only if it must, because that breaks its connections.
 /// </remarks>
-public sealed partial class AddressAssignments : IEntity<AddressAssignments.State>
+public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssignments.State>
 {
     public const string PersistenceKind = "address-places";
 
@@ -132,6 +132,14 @@ public sealed partial class AddressAssignments : IEntity<AddressAssignments.Stat
         AssignmentEvent.AddressesLeft x => state with { Places = state.Places.RemoveRange(x.Addresses) },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    public State Merge(StateMerge<State> merge)
+    {
+        var barred = merge.Entries(s => s.Barred);
+        var nodes = merge.Replica.Nodes.Union(merge.Stored.Nodes.Except(merge.Base.Nodes)).Except(barred.Keys);
+        var failed = merge.Entries(s => s.Failed);
+        return new State(nodes, barred, failed.RemoveRange(failed.Keys.Except(nodes)), merge.Entries(s => s.Places));
+    }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -14,7 +14,7 @@ namespace Fabric.VirtualIps;
 /// Only the leader writes this stream; if there are briefly two leaders, compare-and-set serializes them. An allocated address stays with its owner even if the
 /// pool changes or is deleted, because clients know the address.
 /// </remarks>
-public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
+public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 {
     public const string PersistenceKind = "addresses";
 
@@ -164,6 +164,21 @@ public sealed class ClusterAddresses : IEntity<ClusterAddresses.State>
         ClusterAddressEvent.AddressesRested x => AddressIndex.Follow(state, state with { Resting = state.Resting.RemoveRange(x.Addresses) }, x.Addresses),
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    /// <remarks>An allocation since the loss wins, because it is in its owner's status by now.</remarks>
+    public State Merge(StateMerge<State> merge)
+    {
+        var allocated = merge.Stored.Held.Where(h => !merge.Base.Held.ContainsKey(h.Key)).ToList();
+        var owners = allocated.SelectMany(h => h.Value.Select(use => (use.Holder.Uid, h.Key.IsV6))).ToHashSet();
+        var held = merge.Entries(s => s.Held).SetItems(allocated);
+        foreach (var (address, uses) in held.RemoveRange(allocated.Select(h => h.Key)))
+        {
+            var left = uses.RemoveAll(use => !owners.Add((use.Holder.Uid, address.IsV6)));
+            held = left.IsEmpty ? held.Remove(address) : held.SetItem(address, left);
+        }
+
+        return new State(merge.Entries(s => s.Pools), held, merge.Entries(s => s.Resting).RemoveRange(held.Keys));
+    }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -46,6 +46,17 @@ public sealed class JournalPlanTests
     }
 
     [Fact]
+    public void The_membership_keeps_one_commit_and_few_segments_in_its_journal()
+    {
+        var model = new Model(Sizes.For(A));
+        for (var i = 0; i < 1_500; i++)
+            model.Append(Commit(model.Head.Last, 300));
+        Assert.Single(model.Head.Tail);
+        Assert.InRange(model.Head.Segments.Length, 2, 3);
+        AssertWhole(model);
+    }
+
+    [Fact]
     public void A_commit_larger_than_a_segment_is_divided_between_its_events()
     {
         var model = new Model();
@@ -147,7 +158,7 @@ public sealed class JournalPlanTests
     }
 
     /// <summary>What the store does with the plans.</summary>
-    private sealed class Model
+    private sealed class Model(JournalSizes? sizes = null)
     {
         public JournalSpec Head { get; private set; } = JournalRecords.Empty("default", A);
 
@@ -155,10 +166,10 @@ public sealed class JournalPlanTests
 
         public void Append(StoredCommit commit)
         {
-            var plan = JournalPlan.For(Head, commit, Sizes);
+            var plan = JournalPlan.For(Head, commit, sizes ?? Sizes);
             var segments = Head.Segments.ToBuilder();
             var commits = plan.Spilled;
-            if (plan.TakesNewest)
+            for (var i = 0; i < plan.MergedSegments; i++)
             {
                 Segments.Remove(segments[^1], out var newest);
                 commits = [.. newest, .. commits];

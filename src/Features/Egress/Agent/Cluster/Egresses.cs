@@ -11,7 +11,7 @@ namespace Fabric.Egress.Agent;
 
 /// <summary>Assigns each EgressAddress a unique number, which its pods' packets carry between nodes.</summary>
 /// <remarks>Only the leader writes this stream. Every node follows it, and evaluates the selectors for its own pods.</remarks>
-public sealed class Egresses : IEntity<Egresses.State>
+public sealed class Egresses : IReplicatedEntity<Egresses.State>
 {
     public const string PersistenceKind = "egress";
 
@@ -86,6 +86,12 @@ public sealed class Egresses : IEntity<Egresses.State>
         EgressEvent.EgressNumbersRested x => state with { Resting = state.Resting.RemoveRange(x.Numbers) },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    public State Merge(StateMerge<State> merge)
+    {
+        var objects = merge.Entries(s => s.Objects, egress => [egress.Uid]);
+        return new State(objects, merge.Entries(s => s.Resting).RemoveRange(objects.Keys));
+    }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

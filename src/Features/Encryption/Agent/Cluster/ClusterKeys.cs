@@ -11,7 +11,7 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>The nodes' public WireGuard keys. No key belongs to two nodes.</summary>
 /// <remarks>Each node publishes its own. The leader withdraws those of removed nodes, and decides when the pods' MTU changes.</remarks>
-public sealed class ClusterKeys : IEntity<ClusterKeys.State>
+public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
 {
     public const string PersistenceKind = "encryption";
 
@@ -76,6 +76,9 @@ public sealed class ClusterKeys : IEntity<ClusterKeys.State>
         EncryptionMtuChanged x => state with { IsMtuReduced = x.IsReduced },
         _ => throw new UnreachableException(e.ToString()),
     };
+
+    public State Merge(StateMerge<State> merge) =>
+        merge.Replica with { Members = merge.Entries(s => s.Members, entry => [.. entry.Published.Keys.Select(key => key.PublicKey)]) };
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -1,0 +1,49 @@
+using Fabric.Agent.Base;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Cluster;
+
+/// <summary>Keeps the replicas of the cluster's streams in the state directory, one JSON file for each.</summary>
+public sealed class CheckpointFiles(string stateDirectory, Action<string> warn) : ICheckpointStore
+{
+    private readonly string _folder = Path.Combine(stateDirectory, "replicas");
+    private volatile bool _isFailing;
+
+    public byte[]? Read(PersistenceId stream)
+    {
+        byte[]? content = null;
+        Try(stream, "read", path => content = File.Exists(path) ? File.ReadAllBytes(path) : null);
+        return content;
+    }
+
+    public Task<int?> WriteAsync(PersistenceId stream, Func<byte[]> encode) => Task.Run<int?>(() =>
+    {
+        var content = encode();
+        var isWritten = Try(stream, "saved", path =>
+        {
+            Directory.CreateDirectory(_folder, AtomicFile.Private | UnixFileMode.UserExecute);
+            AtomicFile.Ensure(path, content, AtomicFile.Private);
+        });
+        return isWritten ? content.Length : null;
+    });
+
+    public void Delete(PersistenceId stream) => Try(stream, "deleted", File.Delete);
+
+    private bool Try(PersistenceId stream, string verb, Action<string> action)
+    {
+        try
+        {
+            action(Path.Combine(_folder, $"{stream.Kind}.{Uri.EscapeDataString(stream.Key)}.json"));
+            _isFailing = false;
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            if (!_isFailing)
+                warn($"this node's replica of {stream} can't be {verb}: {e.Message}");
+            _isFailing = true;
+            return false;
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using Fabric.Agent.Endpoints;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Cluster;
+
+/// <summary>Reports rebuilds of the cluster store as a condition and as metrics.</summary>
+public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSource
+{
+    private const string ConditionType = "ClusterStoreRebuilt";
+
+    private static readonly TimeSpan ReportedFor = TimeSpan.FromHours(1);
+
+    public AgentStatus AddTo(AgentStatus status)
+    {
+        if (link.Replicas?.Loss is { } loss)
+            return status.WithObjectCondition(new NodeCondition(ConditionType, IsTrue: false, "Rebuilding", loss));
+        var recent = Recent(status.At);
+        if (recent.Count == 0)
+            return status;
+        var (stream, last) = recent.MaxBy(r => r.Value.At);
+        var conflicts = recent.SelectMany(r => r.Value.Conflicts).ToList();
+        var message = string.Join(". ", [
+            $"the cluster store was rebuilt from the nodes at {last.At:u} ({recent.Count} of its streams); {stream} because {StreamRebuilt.Explain(last.Cause)}",
+            .. conflicts]);
+        return status.WithConditions(message)
+            .WithObjectCondition(new NodeCondition(ConditionType, conflicts.Count == 0, conflicts.Count == 0 ? "Rebuilt" : "Conflict", message));
+    }
+
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
+    {
+        var recent = Recent(facts.At);
+        metrics.Set("fabric_cluster_store_rebuilding", "1 while the cluster store lacks events that this node has seen.",
+            facts.ObjectConditions.Any(c => c is { Type: ConditionType, Reason: "Rebuilding" }));
+        metrics.Set("fabric_cluster_streams_rebuilt", "Cluster streams that were rebuilt from the nodes in the last hour.", recent.Count);
+        metrics.Set("fabric_cluster_rebuild_conflicts", "Ranges that had two owners in those rebuilds.", recent.Sum(r => r.Value.Conflicts.Length));
+        return Task.CompletedTask;
+    }
+
+    private List<KeyValuePair<PersistenceId, StreamRebuilt>> Recent(DateTimeOffset now) =>
+        [.. link.Replicas?.Rebuilds.Where(r => now - r.Value.At < ReportedFor) ?? []];
+}

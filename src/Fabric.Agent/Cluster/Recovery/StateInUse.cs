@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Fabric.Agent.Options;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Cluster;
+
+/// <summary>Derives the cluster state that a node's running pods depend on from its journal.</summary>
+/// <remarks>A node without running pods claims nothing: its journal may be of an earlier cluster.</remarks>
+internal static class StateInUse
+{
+    public static PodCidr.State? PodCidrs(NodeParameters node, NodeState state)
+    {
+        if (Mesh(node, state) is not { } mesh || state.Bridge.Configured is not { } bridge)
+            return null;
+        var blocks = mesh.Joined.Values.SelectMany(member => member.PodCidrs).ToList();
+        return new PodCidr().Initial with
+        {
+            Source = node.Options.PodCidrSource,
+            ClusterCidrs = [.. bridge.ClusterCidrs.Select(range => new ClusterCidr(range, BlockPrefixLength(range)))],
+            Assigned = mesh.Joined.Values.DistinctBy(m => m.NodeUid)
+                .ToImmutableSortedDictionary(m => m.NodeUid, m => new PodCidr.Assignment(m.Node, m.NodeUid, m.PodCidrs), StringComparer.Ordinal),
+        };
+
+        int BlockPrefixLength(Cidr range) => blocks.Where(range.Contains).Select(block => block.PrefixLength)
+            .FirstOrDefault(Math.Max(range.PrefixLength, range.IsV6 ? node.Options.NodePrefixLengthV6 : node.Options.NodePrefixLength));
+    }
+
+    /// <summary>The default network's mesh.</summary>
+    public static VtepMesh.State? Mesh(NodeParameters node, NodeState state) => Mesh(node, state, state.PodCidrs, state.Tunnels.Values.Where(t => t.Key is null));
+
+    public static VtepMesh.State? Mesh(NodeParameters node, NodeState state, NetworkName network) =>
+        Mesh(node, state, state.Networks.GetValueOrDefault(network)?.Blocks ?? [], state.NetworkTunnels.Values.Where(t => t.Network == network));
+
+    public static VirtualNetworks.State? Networks(NodeParameters node, NodeState state)
+    {
+        var entity = new VirtualNetworks();
+        var events = new List<IEvent>();
+        foreach (var joined in state.Networks.Values)
+        {
+            var (name, pods) = (joined.Network, state.Ports.Where(p => p.Value.Request?.Virtual?.Network == joined.Network));
+            if (Mesh(node, state, name) is not { } mesh)
+                continue;
+            events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted));
+            events.AddRange(mesh.Joined.Values
+                .Select(m => new VirtualNetworkEvent.BlocksTaken(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))
+                .Where(taken => !taken.Blocks.IsEmpty));
+            events.AddRange(pods.SelectMany(pod => pod.Value.Request!.Virtual!.Claimed.Select(address =>
+                new VirtualNetworkEvent.AddressClaimed(name, address, node.Options.NodeName, node.NodeUid, pod.Key))));
+        }
+
+        return events.Count == 0 ? null : events.Aggregate(entity.Initial, entity.Evolve);
+    }
+
+    private static VtepMesh.State? Mesh(NodeParameters node, NodeState state, ImmutableArray<Cidr> own, IEnumerable<TunnelEvent.TunnelOpened> tunnels)
+    {
+        if (own.IsEmpty || !state.Ports.Values.Any(port => port.IsWanted && !port.IsOrphaned))
+            return null;
+        var members = tunnels.Select(t => new MeshEvent.VtepJoined(t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, 0, t.Addresses))
+            .Append(new MeshEvent.VtepJoined(node.Options.NodeName, node.NodeUid, node.Vteps, own, 0));
+        return members.Aggregate(new VtepMesh().Initial, new VtepMesh().Evolve);
+    }
+}

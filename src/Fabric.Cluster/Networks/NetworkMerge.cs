@@ -1,0 +1,56 @@
+using Fabric.Messages;
+using static Fabric.Cluster.VirtualNetworks;
+
+namespace Fabric.Cluster;
+
+/// <summary>Merges the virtual networks of a replica and of the store, with their blocks and claimed addresses.</summary>
+internal static class NetworkMerge
+{
+    public static State Merge(StateMerge<State> merge)
+    {
+        var networks = merge.Entries(s => s.Networks, network => [network.Vni], (kept, lost) => lost.Nodes().IsEmpty ? null
+            : $"VNI {kept.Vni} was assigned to network {kept.Name} and to network {lost.Name}; {kept.Name} keeps it: recreate {lost.Name} and its pods");
+        foreach (var network in networks.Values)
+        {
+            var empty = network with { Holdings = network.Holdings.Clear(), Resting = network.Resting.Clear(), Claims = network.Claims.Clear() };
+            networks = networks.SetItem(network.Name, Merge(merge.Part(s => Find(s, network.Name) is { } found && IsSame(found, network) ? found : empty)));
+            if (Find(merge.Stored, network.Name) is { } other && !IsSame(other, network) && other != Find(merge.Base, network.Name) && !other.Nodes().IsEmpty)
+            {
+                merge.Conflicts.Add($"network {network.Name} was created with {network.Describe()}, and again with {other.Describe()}; "
+                    + $"the first stays: recreate its pods on {Names(other.Nodes())}");
+            }
+        }
+
+        var (replica, stored) = (merge.Replica, merge.Stored);
+        return new State(networks, Math.Max(replica.LastVni, stored.LastVni), replica.ChosenVnis.Union(stored.ChosenVnis),
+            replica.Deleted.Union(stored.Deleted).Except(networks.Values.Select(n => new DeletedNetwork(n.Name, n.Vni))));
+    }
+
+    private static bool IsSame(Network a, Network b) => a.Describe() == b.Describe();
+
+    private static Network Merge(StateMerge<Network> merge)
+    {
+        var name = merge.Replica.Name;
+        var holdings = merge.Entries(n => n.Holdings, held => [.. held.Blocks],
+            (kept, lost) => Conflict(string.Join(", ", kept.Blocks.Intersect(lost.Blocks)), kept.Node, lost.Node));
+        var claims = merge.Entries(n => n.Claims);
+        foreach (var (address, claim) in claims)
+        {
+            if (holdings.Values.FirstOrDefault(h => h.Uid != claim.Uid && h.Blocks.Any(b => b.Contains(address))) is { } holder)
+            {
+                claims = claims.Remove(address);
+                merge.Conflicts.Add(Conflict($"{address}", holder.Node, claim.Node));
+            }
+            else if (merge.Stored.Claims.GetValueOrDefault(address) is { } other && other != claim && !merge.Base.Claims.ContainsKey(address))
+            {
+                merge.Conflicts.Add(Conflict($"{address}", claim.Node, other.Node));
+            }
+        }
+
+        var quarantined = merge.Entries(n => n.Resting).RemoveRange(holdings.Values.SelectMany(h => h.Blocks));
+        return merge.Replica with { Holdings = holdings, Claims = claims, Resting = quarantined };
+
+        string Conflict(string addresses, NodeName kept, NodeName lost) =>
+            $"{addresses} of network {name} was assigned to node {kept} and to node {lost}; {kept} keeps it: recreate the network's pods on {lost}";
+    }
+}

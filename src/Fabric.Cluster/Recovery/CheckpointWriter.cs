@@ -1,0 +1,89 @@
+using System.Text.Json;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>Holds a replica's checkpoint, and saves it in the background. Used on the event loop.</summary>
+internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, PersistenceId id, ClusterReplicas cluster)
+    where TState : class
+{
+    /// <summary>Checkpoints are written at most once a second, and large ones at this average rate.</summary>
+    private const double BytesPerSecond = 50_000;
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
+
+    private readonly ChangeSignal _changed = new();
+    private bool _isDirty;
+
+    public Checkpoint<TState>? Current { get; private set; } = Load(entity, id, cluster);
+
+    public void Advance(TState state, StreamPosition position)
+    {
+        // After its start, the follower passes the checkpoint's events again.
+        if (position.SequenceNr <= Current?.Position.SequenceNr)
+            return;
+        var latest = Current?.Latest > position.Hlc ? Current.Latest : position.Hlc;
+        Current = new Checkpoint<TState>(state, position, latest, cluster.Identity.Current ?? Current?.Store);
+        _isDirty = true;
+        _changed.Raise();
+    }
+
+    /// <summary>Saves changes until cancelled, and then the last one.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                await _changed.UntilAsync(() => _isDirty, cancellationToken);
+                await IdentifyAsync();
+                await Task.Delay(await SaveAsync(), cluster.Time, cancellationToken);
+            }
+        }
+        finally
+        {
+            if (_isDirty)
+                await SaveAsync();
+        }
+    }
+
+    private async Task IdentifyAsync()
+    {
+        try
+        {
+            if (cluster.Identity.Current is not null && Current!.Store is not null)
+                return;
+            var identity = cluster.Identity.Current ?? await cluster.Identity.ReadAsync(Current!.Store);
+            Current = Current! with { Store = identity };
+        }
+        catch (JournalException)
+        {
+            // The state is worth saving without the identity, and the follower reports the store's fault.
+        }
+    }
+
+    /// <returns>The pause before the next write.</returns>
+    private async Task<TimeSpan> SaveAsync()
+    {
+        var checkpoint = Current!;
+        _isDirty = false;
+        if (await cluster.Checkpoints.WriteAsync(id, () => checkpoint.Encode(entity)) is { } bytes && checkpoint.Store is not null)
+            return TimeSpan.FromSeconds(Math.Max(1, bytes / BytesPerSecond));
+        _isDirty = true;
+        return RetryDelay;
+    }
+
+    private static Checkpoint<TState>? Load(IEntity<TState> entity, PersistenceId id, ClusterReplicas cluster)
+    {
+        try
+        {
+            return cluster.Checkpoints.Read(id) is { } json ? Checkpoint<TState>.Decode(json, entity) : null;
+        }
+        catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
+        {
+            cluster.Settings.Warn($"this node's replica of {id} is unreadable, and is replaced from the cluster store: {e.Message}");
+            return null;
+        }
+    }
+}

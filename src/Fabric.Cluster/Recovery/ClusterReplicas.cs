@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>This node's replicas of the cluster's streams (docs/decisions/0041-rebuilding-the-store.md). Used on the event loop.</summary>
+/// <param name="lifetime">Ends the requests that the replicas share.</param>
+public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkpoints, ReplicaSettings settings, TimeProvider time, CancellationToken lifetime)
+{
+    /// <summary>How long no decision is written after a rebuild, so that the other streams and nodes with newer replicas can follow.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(8);
+
+    /// <summary>An agent that starts later than this after a rebuild need not wait.</summary>
+    private static readonly TimeSpan RecentTime = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan AuditInterval = TimeSpan.FromSeconds(30);
+    private const int AuditsPerFullRead = 20;
+
+    private readonly SortedDictionary<PersistenceId, IStreamReplica> _replicas = [];
+    private long? _rebuiltAt;
+
+    /// <summary>The latest rebuild of each stream that this agent has seen.</summary>
+    public ImmutableSortedDictionary<PersistenceId, StreamRebuilt> Rebuilds { get; private set; } = ImmutableSortedDictionary<PersistenceId, StreamRebuilt>.Empty;
+
+    /// <summary>Describes a stream that needs a rebuild; null if none does.</summary>
+    public string? Loss => _replicas.Where(r => r.Value.Loss is not null).Select(r => Describe(r.Key, r.Value.Loss!.Value)).FirstOrDefault();
+
+    public ICheckpointStore Checkpoints => checkpoints;
+
+    internal IClusterStore Store => store;
+
+    internal ReplicaSettings Settings => settings;
+
+    internal TimeProvider Time => time;
+
+    internal StoreIdentityReader Identity { get; } = new(store, settings, lifetime);
+
+    /// <summary>Why this node must not append now; null if it may.</summary>
+    internal string? WritePause => Loss
+        ?? (_rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
+
+    /// <summary>The number of nodes that try doubles each second. The first one also waits, because a deletion may still be under way.</summary>
+    internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + (Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0)));
+
+    private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
+
+    /// <summary>While this node is the leader, looks for losses that no watch reports. Runs until cancelled.</summary>
+    public async Task AuditAsync(Func<bool> isLeader, CancellationToken cancellationToken)
+    {
+        Membership.State? audited = null;
+        for (var round = 1; ; round++)
+        {
+            await Task.Delay(AuditInterval, time, cancellationToken);
+            if (!isLeader())
+                continue;
+            // A node that has joined needs all parts, and has no replica to rebuild them from.
+            var readsAll = round % AuditsPerFullRead == 0 || !ReferenceEquals(audited, Members?.State);
+            audited = Members?.State;
+            foreach (var replica in _replicas.Values)
+            {
+                if (readsAll)
+                    replica.SuspectMissingParts();
+                replica.RequestAudit();
+            }
+        }
+    }
+
+    internal static string Describe(PersistenceId stream, RebuildCause cause) => $"{stream} is being rebuilt from the nodes, because {StreamRebuilt.Explain(cause)}";
+
+    internal IStreamReplica? Find(PersistenceId stream) => _replicas.GetValueOrDefault(stream);
+
+    internal void Add(PersistenceId stream, IStreamReplica replica) => _replicas[stream] = replica;
+
+    internal void Remove(PersistenceId stream)
+    {
+        _replicas.Remove(stream);
+        ReportLoss();
+    }
+
+    internal void ReportLoss() => settings.ReportLoss(Loss);
+
+    internal void Saw(PersistenceId stream, StreamRebuilt? rebuilt)
+    {
+        if (rebuilt is null || rebuilt.Cause == RebuildCause.Renumbered || Rebuilds.GetValueOrDefault(stream)?.At == rebuilt.At)
+            return;
+        Rebuilds = Rebuilds.SetItem(stream, rebuilt);
+        if (time.GetUtcNow() - rebuilt.At >= RecentTime)
+            return;
+        _rebuiltAt = time.GetTimestamp();
+        settings.Warn($"{stream}: {rebuilt.Describe()}");
+    }
+}
+
+/// <param name="Location">The store's address.</param>
+public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Location, EventCatalog Catalog, Action<string> Warn)
+{
+    /// <summary>Receives <see cref="ClusterReplicas.Loss"/> after each check.</summary>
+    public Action<string?> ReportLoss { get; init; } = _ => { };
+
+    /// <summary>Identifies the Kubernetes cluster; null outside Kubernetes. Fails with <see cref="JournalException"/>.</summary>
+    public Func<CancellationToken, Task<string?>> ReadKubernetesClusterAsync { get; init; } = _ => Task.FromResult<string?>(null);
+}

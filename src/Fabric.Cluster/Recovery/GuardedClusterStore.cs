@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>The store as the cluster's entities use it. It keeps them from deciding on a stream that has lost events.</summary>
+/// <remarks>An entity's recovery ends with reading the head, so checking that call covers all its reads. Used on the event loop.</remarks>
+public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStore
+{
+    private readonly IClusterStore _store = replicas.Store;
+
+    public async ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
+    {
+        // Decisions depend on several streams, so the loss of one pauses all. An unknown outcome would make the caller repeat the same decision.
+        if (replicas.WritePause is { } reason)
+            throw new JournalException($"append to {append.Stream}", reason, isTransient: true);
+        var outcome = await _store.AppendAsync(append, cancellationToken);
+        if (outcome is AppendOutcome.Appended)
+            replicas.Find(append.Stream)?.Saw(StreamPosition.Of(append.Events[^1]));
+        else if (outcome is AppendOutcome.Unknown)
+            replicas.Find(append.Stream)?.SuspectMissingParts();
+        return outcome;
+    }
+
+    public async ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) => replicas.Find(stream) is { } replica
+        ? await replica.ReadVerifiedHeadAsync(cancellationToken)
+        : await _store.ReadHeadAsync(stream, cancellationToken);
+
+    public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
+    {
+        var snapshot = await _store.ReadSnapshotAsync(stream, cancellationToken);
+        replicas.Saw(stream, RebuiltSnapshot.EventOf(snapshot));
+        return snapshot;
+    }
+
+    public IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _store.ReadAsync(stream, fromSequenceNr, cancellationToken);
+
+    public IAsyncEnumerable<EventEnvelope> WatchAsync(PersistenceId stream, long fromSequenceNr, CancellationToken cancellationToken) =>
+        _store.WatchAsync(stream, fromSequenceNr, cancellationToken);
+
+    public ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken) => _store.SaveSnapshotAsync(snapshot, cancellationToken);
+
+    public ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
+        _store.PruneAsync(stream, throughSequenceNr, cancellationToken);
+
+    public ValueTask<bool> ReplaceAsync(StreamReplacement replacement, CancellationToken cancellationToken) =>
+        _store.ReplaceAsync(replacement, cancellationToken);
+
+    public ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
+        CancellationToken cancellationToken) => _store.PutLeaseAsync(name, value, duration, expectedVersion, cancellationToken);
+
+    public ValueTask<LeaseOutcome> DeleteLeaseAsync(string name, long expectedVersion, CancellationToken cancellationToken) =>
+        _store.DeleteLeaseAsync(name, expectedVersion, cancellationToken);
+
+    public ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken) =>
+        _store.ReadLeasesAsync(prefix, cancellationToken);
+
+    public IAsyncEnumerable<LeaseChanges> WatchLeasesAsync(string prefix, CancellationToken cancellationToken) =>
+        _store.WatchLeasesAsync(prefix, cancellationToken);
+
+    /// <summary>The store stays open for its owner.</summary>
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+}

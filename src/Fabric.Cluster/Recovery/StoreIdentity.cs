@@ -1,0 +1,50 @@
+using System.Text;
+using Fabric.Actors;
+
+namespace Fabric.Cluster;
+
+/// <summary>Tells a store that has lost its content from the store of another cluster. A node carries its state only into the former.</summary>
+/// <param name="Id">Chosen by the first node, and kept in the store. Nodes write it again when the store has lost it.</param>
+/// <param name="Location">The store's address in the node's options.</param>
+/// <param name="KubernetesCluster">The uid of the namespace kube-system, which a restore keeps; null outside Kubernetes.</param>
+internal sealed record StoreIdentity(string Id, string Location, string? KubernetesCluster)
+{
+    /// <remarks>Another id at the same location is no other cluster: a new node may have been the first to use the emptied store.</remarks>
+    public bool IsOfOtherClusterThan(StoreIdentity known) => KubernetesCluster is not null && known.KubernetesCluster is not null
+        ? KubernetesCluster != known.KubernetesCluster
+        : Id != known.Id && Location != known.Location;
+}
+
+/// <summary>Reads the store's identity, and gives the store one if it has none. Used on one loop.</summary>
+internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings settings, CancellationToken cancellationToken)
+{
+    private const string LeaseName = "store-id";
+
+    private Task<StoreIdentity>? _reading;
+
+    /// <summary>The identity that was read last.</summary>
+    public StoreIdentity? Current { get; private set; }
+
+    /// <summary>Concurrent callers share the requests.</summary>
+    /// <param name="known">The identity in the caller's checkpoint.</param>
+    /// <exception cref="JournalException">The store or the Kubernetes API is unavailable.</exception>
+    public Task<StoreIdentity> ReadAsync(StoreIdentity? known) => _reading is { IsCompleted: false } ? _reading : _reading = ReadOrCreateAsync(known);
+
+    private async Task<StoreIdentity> ReadOrCreateAsync(StoreIdentity? known)
+    {
+        var kubernetes = await settings.ReadKubernetesClusterAsync(cancellationToken);
+        var lease = (await store.ReadLeasesAsync(LeaseName, cancellationToken)).FirstOrDefault();
+        var id = known is not null && known.KubernetesCluster == kubernetes ? known.Id : $"{settings.Node.Uid}-{settings.Incarnation}";
+        if (lease is null)
+        {
+            lease = await store.PutLeaseAsync(LeaseName, Encoding.UTF8.GetBytes($"\"{id}\""), TimeSpan.FromDays(1), 0, cancellationToken) switch
+            {
+                LeaseOutcome.Unknown unknown => throw new JournalException("write the store's id", unknown.Reason, isTransient: true),
+                LeaseOutcome.Conflict conflict => conflict.Current,
+                _ => null,
+            };
+        }
+
+        return Current = new StoreIdentity(lease is null ? id : Encoding.UTF8.GetString(lease.Value.Span).Trim('"'), settings.Location, kubernetes);
+    }
+}

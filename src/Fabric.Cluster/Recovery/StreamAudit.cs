@@ -1,0 +1,23 @@
+using Fabric.Actors;
+
+namespace Fabric.Cluster;
+
+/// <summary>Finds deleted segments, commits and snapshots. No watch reports them, and only an agent that starts would miss them.</summary>
+internal static class StreamAudit
+{
+    /// <exception cref="JournalException">The store is unavailable, or has itself noticed that a part is missing.</exception>
+    public static async Task<bool> HasGapAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
+    {
+        if (head.LastSequenceNr == 0)
+            return false;
+        var reached = head.SnapshotSequenceNr == 0 ? 0 : (await store.ReadSnapshotAsync(head.Stream, cancellationToken))?.SequenceNr ?? 0;
+        await foreach (var e in store.ReadAsync(head.Stream, 1, cancellationToken))
+        {
+            if (e.SequenceNr == reached + 1)
+                reached++;
+        }
+
+        // Pruning during the read looks like a gap too, but it follows a new snapshot.
+        return reached < head.LastSequenceNr && await store.ReadHeadAsync(head.Stream, cancellationToken) == head;
+    }
+}

@@ -1,0 +1,194 @@
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>This node's replica of one cluster stream. It notices when the store has lost events, and rebuilds the stream.</summary>
+/// <remarks>Used on the event loop.</remarks>
+public sealed class StreamReplica<TState> : IStreamReplica
+    where TState : class
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
+
+    private readonly IReplicatedEntity<TState> _entity;
+    private readonly PersistenceId _id;
+    private readonly ClusterReplicas _cluster;
+    private readonly Func<TState?> _inUse;
+    private readonly RebuildLock _lock;
+    private readonly CheckpointWriter<TState> _checkpoint;
+    private readonly ChangeSignal _auditRequested = new();
+    private StreamPosition _newest;
+    private (StreamPosition Position, long SnapshotNr)? _merged;
+    private bool _isFollowing;
+    private bool _checksParts;
+
+    /// <param name="journalled">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
+    /// <param name="inUse">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
+    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalled, Func<TState?> inUse)
+    {
+        (_entity, _id, _cluster, _inUse) = (entity, id, cluster, inUse);
+        _lock = new RebuildLock(cluster.Store, id, cluster.Settings.Node.Node, cluster.Time);
+        _checkpoint = new CheckpointWriter<TState>(entity, id, cluster);
+        _newest = journalled;
+        Saw(_checkpoint.Current?.Position ?? StreamPosition.Start);
+    }
+
+    /// <summary>The last known state, even from before the agent's start.</summary>
+    public TState? State => _checkpoint.Current?.State;
+
+    public RebuildCause? Loss { get; private set; }
+
+    /// <summary>Whether the node's journal has a later event than the checkpoint, as after a crash or an upgrade.</summary>
+    public bool IsBehindJournal => _newest.Hlc == StreamPosition.UnknownHlc;
+
+    /// <summary>Saves checkpoints and runs audits until cancelled.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        _cluster.Add(_id, this);
+        try
+        {
+            await TaskGroup.RunAsync(term => [_checkpoint.RunAsync(term), AuditAsync(term)], cancellationToken);
+        }
+        finally
+        {
+            _cluster.Remove(_id);
+        }
+    }
+
+    public void SuspectMissingParts() => _checksParts = true;
+
+    public void RequestAudit() => _auditRequested.Raise();
+
+    public void Saw(StreamPosition position)
+    {
+        if (position.SequenceNr >= _newest.SequenceNr)
+            _newest = position;
+    }
+
+    async Task<StreamHead> IStreamReplica.ReadVerifiedHeadAsync(CancellationToken cancellationToken)
+    {
+        var newest = _newest;
+        var head = await _cluster.Store.ReadHeadAsync(_id, cancellationToken);
+        // An unbroken watch lags only, and would have ended at a rollback.
+        var isLagging = _isFollowing && head.LastSequenceNr > newest.SequenceNr && head.SnapshotSequenceNr <= newest.SequenceNr;
+        if (isLagging || await FindLossAsync(head, newest, checksParts: false, cancellationToken) is not { } loss)
+            return head;
+        RequestAudit();
+        throw new JournalException($"read {_id}", ClusterReplicas.Describe(_id, loss), isTransient: true);
+    }
+
+    internal void Follow(FoldStep<TState>? step)
+    {
+        switch (step)
+        {
+            case FoldStep<TState>.Folded folded:
+                Advance(folded.State, StreamPosition.Of(folded.Envelope));
+                break;
+            case FoldStep<TState>.Jumped jumped:
+                Advance(jumped.State, new StreamPosition(jumped.SequenceNr, jumped.Hlc));
+                _cluster.Saw(_id, jumped.Rebuilt);
+                break;
+            case not null:
+                _isFollowing = step is FoldStep<TState>.CaughtUp;
+                break;
+        }
+    }
+
+    /// <summary>Returns once the store has all events that this node has seen.</summary>
+    /// <exception cref="JournalException">The store is unavailable, or refuses the rebuild.</exception>
+    internal async Task VerifyAsync(CancellationToken cancellationToken)
+    {
+        if (_newest.SequenceNr == 0)
+            return;
+        while (await CheckAsync(cancellationToken) is not null)
+        {
+            await Task.Delay(_cluster.RebuildDelay, _cluster.Time, cancellationToken);
+            if (await CheckAsync(cancellationToken) is not null)
+                await _lock.TryRunAsync(() => RebuildAsync(cancellationToken), cancellationToken);
+        }
+    }
+
+    private async Task<(StreamHead Head, RebuildCause Cause)?> CheckAsync(CancellationToken cancellationToken)
+    {
+        // Taken before the read, because later events may be missing in the answer without being lost.
+        var (newest, checksParts) = (_newest, _checksParts);
+        var head = await _cluster.Store.ReadHeadAsync(_id, cancellationToken);
+        Loss = await FindLossAsync(head, newest, checksParts, cancellationToken);
+        if (checksParts && Loss is null)
+            _checksParts = false;
+        _cluster.ReportLoss();
+        return Loss is { } cause ? (head, cause) : null;
+    }
+
+    private async Task<RebuildCause?> FindLossAsync(StreamHead head, StreamPosition newest, bool checksParts, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (_merged != (newest, head.SnapshotSequenceNr) && !await _cluster.Store.IncludesAsync(head, newest, cancellationToken))
+                return head.LastSequenceNr == 0 ? RebuildCause.Deleted : RebuildCause.RolledBack;
+            return checksParts && await StreamAudit.HasGapAsync(_cluster.Store, head, cancellationToken) ? RebuildCause.Incomplete : null;
+        }
+        catch (JournalException e) when (e.IsIncomplete)
+        {
+            return RebuildCause.Incomplete;
+        }
+    }
+
+    private async Task RebuildAsync(CancellationToken cancellationToken)
+    {
+        var (replica, newest) = (_checkpoint.Current, _newest);
+        var identity = await _cluster.Identity.ReadAsync(replica?.Store);
+        if (await CheckAsync(cancellationToken) is not var (head, cause))
+            return;
+        var inUse = replica?.Position.SequenceNr == newest.SequenceNr ? null : _inUse();
+        if (replica?.Store is { } known && identity.IsOfOtherClusterThan(known))
+            (replica, inUse) = (null, null);
+        var rebuilder = new StreamRebuilder<TState>(_entity, _cluster.Store, _cluster.Settings, _cluster.Time);
+        if (await rebuilder.RebuildAsync(head, cause, replica, inUse, newest.SequenceNr, cancellationToken) is { } snapshotNr)
+            _merged = (newest, snapshotNr);
+    }
+
+    private async Task AuditAsync(CancellationToken cancellationToken)
+    {
+        for (var seen = _auditRequested.Count; ;)
+        {
+            await _auditRequested.WaitAsync(seen, Loss is null ? null : RetryDelay, _cluster.Time, cancellationToken);
+            seen = _auditRequested.Count;
+            try
+            {
+                // An interrupted follower verifies the stream itself.
+                if (_isFollowing)
+                    await VerifyAsync(cancellationToken);
+            }
+            catch (JournalException e)
+            {
+                // The follower reports an unavailable store.
+                if (Loss is not null)
+                    _cluster.Settings.Warn($"{_id} could not be rebuilt yet: {e.Reason}");
+            }
+        }
+    }
+
+    private void Advance(TState state, StreamPosition position)
+    {
+        _checkpoint.Advance(state, position);
+        Saw(position);
+    }
+}
+
+internal interface IStreamReplica
+{
+    /// <summary>Why the stream needs a rebuild; null if it does not.</summary>
+    RebuildCause? Loss { get; }
+
+    /// <summary>Notes an event that this node has read or written.</summary>
+    void Saw(StreamPosition position);
+
+    /// <summary>Makes the next check read the whole stream.</summary>
+    void SuspectMissingParts();
+
+    void RequestAudit();
+
+    /// <exception cref="JournalException">The store is unavailable, or lacks events that this node has seen.</exception>
+    Task<StreamHead> ReadVerifiedHeadAsync(CancellationToken cancellationToken);
+}

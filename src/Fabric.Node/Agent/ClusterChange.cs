@@ -1,0 +1,52 @@
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+
+namespace Fabric.Node.Agent;
+
+/// <summary>Keeps a node that starts in another cluster from assigning the addresses of the previous one.</summary>
+internal static class ClusterChange
+{
+    private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Address pools are named after the cluster, so a new name would assign the running pods' addresses again.</summary>
+    /// <exception cref="AgentException">Pods are attached under another cluster name.</exception>
+    public static void RefuseRename(NodeParameters node, NodeState state)
+    {
+        // Pods of an earlier boot are gone.
+        if (state.Agent?.BootId != node.BootId)
+            return;
+        var names = state.Ports.Values.Where(port => port is { IsWanted: true, IsOrphaned: false, Request.Virtual: null })
+            .SelectMany(port => port.Request!.Pools).Select(pool => pool.Key[..pool.Key.LastIndexOf('-')]);
+        if (names.FirstOrDefault(name => name != node.Network) is { } previous)
+        {
+            throw new AgentException($"--cluster-name {node.Network}: this node has running pods of the cluster {previous}, whose addresses would be "
+                + $"assigned again. Set --cluster-name {previous}. To move the node to another cluster, drain and reboot it first");
+        }
+    }
+
+    /// <summary>In another Kubernetes cluster, ADD must wait until the store has confirmed the node's pod CIDRs, as after a boot.</summary>
+    public static async Task CompareKubernetesAsync(
+        IKubernetesApi api, StateDirectory directory, TimeProvider time, AgentLog log, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(ApiTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        try
+        {
+            if (await ClusterUid.ReadAsync(api, either.Token) is { } uid)
+                directory.RememberKubernetesCluster(uid);
+        }
+        catch (Exception e) when (e is JournalException or OperationCanceledException)
+        {
+            // Without the API server the node goes by its journal. Other parts report the outage.
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            log.Warn($"the Kubernetes cluster's uid could not be saved: {e.Message}");
+        }
+    }
+}
