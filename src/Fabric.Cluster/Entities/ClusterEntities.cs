@@ -68,7 +68,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     public IEnumerable<ClusterEntity> Known => [.. _shared, .. _meshes.Values];
 
     /// <summary>All entities in use.</summary>
-    public IEnumerable<ClusterEntity> All => Known.Union(_features.Values);
+    public IEnumerable<ClusterEntity> All => Known.Union(_features.Values.Where(entity => entity.IsUsed));
 
     /// <summary>The entity of a feature's stream.</summary>
     public ClusterEntity<TState> Of<TState>(ClusterStream<TState> stream)

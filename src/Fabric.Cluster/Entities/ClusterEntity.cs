@@ -19,6 +19,9 @@ public abstract class ClusterEntity
     /// <summary>The last event that the known state includes.</summary>
     public long SequenceNr { get; private protected set; }
 
+    /// <summary>Whether it has been asked anything.</summary>
+    internal bool IsUsed { get; private set; }
+
     /// <summary>Why only a newer version can read the stream further; null if this one can.</summary>
     public string? Stall { get; private set; }
 
@@ -38,6 +41,7 @@ public abstract class ClusterEntity
     private async Task<AskResult> AskAsync(ICommand? command, bool readsOn, ObjectRef? objectRef, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        IsUsed = true;
         var answer = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var context = new AskContext(CorrelationId.None, AskWithin, null, objectRef) { ReadsOn = readsOn };
         var asker = _host.Ask(Id, command, context, result => answer.TrySetResult(result));

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Finds events by name, also where a journal has them in their earlier form.</summary>
+/// <summary>Finds events by name, also where a journal has them in their earlier form, or as copies of cluster events.</summary>
 public static class EventNames
 {
     /// <summary>The name of a form also finds the events that it once stood for.</summary>
@@ -14,6 +14,8 @@ public static class EventNames
         return new EventCriterion.Any(
         [
             new EventCriterion.Named(name),
+            .. ClusterEvents.Catalog.Declarations.Where(e => e.Name == name).Select(e =>
+                new EventCriterion.All(new EventCriterion.Named("cluster-event-observed"), new EventCriterion.Holds($"\"manifest\":\"{e.Manifest}\""))),
             .. renamed.Where(e => e.Name == name).Select(e => new EventCriterion.All(new EventCriterion.Named(e.Form), new EventCriterion.Holds(e.Mark))),
             .. renamed.Where(e => e.Form == name).Select(e => new EventCriterion.Named(e.Name)),
         ]);

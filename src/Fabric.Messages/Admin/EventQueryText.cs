@@ -87,7 +87,7 @@ public static class EventQueryText
             case "kind":
                 allowed =
                 [
-                    .. EventQuery.StreamKinds, .. NodeEvents.Catalog.Names,
+                    .. EventQuery.StreamKinds, .. NodeEvents.Catalog.Names, .. ClusterEvents.Catalog.Names,
                     .. InstalledFeatures.Of<FeatureEvents>().SelectMany(feature => feature.OwnCatalog?.Names ?? []),
                 ];
                 return allowed.Contains(value) ? query with { Kind = value } : null;

@@ -31,6 +31,7 @@ internal static class StoreRecovery
         there.MustPing(added.Address, "the new node is reached");
         Assert.Distinct(((Pod[])[here, there, added]).Select(pod => pod.Address.Split('.')[2]));
         Assert.Contains("the cluster store was rebuilt", (await FabricTool.RunAsync(lab.Second, "status")).Stdout, StringComparison.Ordinal);
+        Assert.Contains("rebuilt the stream", (await FabricTool.RunAsync(lab.Second, "events", "--kind", "stream-rebuilt")).Stdout, StringComparison.Ordinal);
         await ping.MustHaveLostNothingAsync();
     }
 

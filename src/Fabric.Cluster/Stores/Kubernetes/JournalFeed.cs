@@ -177,7 +177,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             if (!byName.TryGetValue(name, out var journal))
                 Fail(name, "was deleted");
             else if (!Continues(journal, before))
-                Fail(name, "changed while the watch was interrupted");
+                MarkBreak(name);
         }
 
         listed.ForEach(Deliver);
@@ -209,6 +209,13 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             || earlier.Last + 1 < spec.TailFirst)
             return journal;
         return journal with { Spec = spec with { Tail = [.. earlier.Tail.Where(c => c.Last < spec.TailFirst).TakeLast(RecentCommits), .. spec.Tail] } };
+    }
+
+    private void MarkBreak(string name)
+    {
+        _newest.Remove(name);
+        foreach (var watch in _watches.Where(w => w.Name == name))
+            watch.Breaks++;
     }
 
     private void Fail(string name, string reason)

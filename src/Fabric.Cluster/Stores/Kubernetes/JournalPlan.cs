@@ -71,6 +71,8 @@ internal sealed record JournalPlan(int MergedSegments, ImmutableArray<StoredComm
         return head with
         {
             Pruned = through,
+            // A writer prunes only after it has read its snapshot back.
+            Previous = null,
             Segments = segments,
             SegmentCount = segments.Length,
             Tail = tail,

@@ -12,6 +12,9 @@ internal sealed class JournalWatch(string name)
 
     public string Name => name;
 
+    /// <summary>Counts the lists that brought a journal which may not continue the one before.</summary>
+    public int Breaks { get; set; }
+
     public void Take(JournalObject journal)
     {
         if (_newest is not null && Number(journal) <= Number(_newest))

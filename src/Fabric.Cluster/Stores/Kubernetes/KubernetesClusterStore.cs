@@ -112,8 +112,8 @@ public sealed class KubernetesClusterStore : IClusterStore
         try
         {
             (watch, var known) = await _loop.TryAsync($"watch {stream}", token => BeginWatchAsync(stream, token), Deadline, cancellationToken);
-            if (known.Head.Last + 1 < next)
-                throw RollbackDetector.Failure(stream.Value, next - 1);
+            var (rollback, breaks) = (new RollbackDetector(this), 0);
+            await rollback.CheckAsync(JournalRecords.Head(stream, known.Head), next, cancellationToken);
             while (true)
             {
                 if (known.Head.Pruned >= next)
@@ -123,6 +123,11 @@ public sealed class KubernetesClusterStore : IClusterStore
                     var (on, seen) = (watch, known.Version);
                     var journal = await _loop.RunAsync(token => on.NextAsync(seen, token), null, cancellationToken);
                     known = new KnownJournal(JournalRecords.Checked(stream, _names.Cluster, journal), journal.Metadata);
+                    if (watch.Breaks != breaks)
+                    {
+                        breaks = watch.Breaks;
+                        await rollback.CheckAsync(JournalRecords.Head(stream, known.Head), next, cancellationToken);
+                    }
                     continue;
                 }
                 var (from, at) = (next, known);
@@ -135,6 +140,7 @@ public sealed class KubernetesClusterStore : IClusterStore
                     cancellationToken.ThrowIfCancellationRequested();
                     yield return e;
                     next = e.SequenceNr + 1;
+                    rollback.Delivered(e);
                 }
             }
         }
