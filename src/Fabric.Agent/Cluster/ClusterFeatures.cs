@@ -1,5 +1,6 @@
 using Fabric.Agent.Options;
 using Fabric.Cluster;
+using Fabric.Entities;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Agent.Cluster;
@@ -11,9 +12,11 @@ public static class ClusterFeatureRegistration
 {
     /// <summary>Every node follows the stream. The feature reads its state from the service <see cref="StreamFollower{TState}"/>.</summary>
     public static IServiceCollection AddClusterStream<TState>(
-        this IServiceCollection services, ClusterStream<TState> stream, FollowedStream<TState>? history = null)
+        this IServiceCollection services, ClusterStream<TState> stream, FollowedStream<TState>? history = null,
+        Func<NodeParameters, NodeState, TState?>? inUse = null)
         where TState : class => services
-        .AddSingleton(s => new StreamFollower<TState>(stream.Entity, stream.Id(s.GetRequiredService<NodeOptions>().ClusterName), history))
+        .AddSingleton(s => new StreamFollower<TState>(stream.Entity, stream.Id(s.GetRequiredService<NodeOptions>().ClusterName), history,
+            state => inUse?.Invoke(s.GetRequiredService<NodeParameters>(), state)))
         .AddSingleton<StreamFollower>(s => s.GetRequiredService<StreamFollower<TState>>());
 
     /// <summary>The node that holds the singleton lease runs the controller. It is created for each term.</summary>

@@ -12,7 +12,8 @@ namespace Fabric.Agent.Cluster;
 /// <summary>Keeps a tunnel to every other node of a network's mesh, and to no other.</summary>
 /// <param name="joined">The virtual network; null for the default one.</param>
 public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, AgentLog log, FollowedNetwork? joined = null)
-    : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni))
+    : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni),
+        inUse: state => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network))
 {
     /// <summary>How many tunnels change at a time. Their actors leave memory before the next ones start.</summary>
     private const int BatchSize = 256;
@@ -98,8 +99,6 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
         && (tunnel.Addresses ?? []).SequenceEqual(peer.Addresses ?? []);
 
     private IEnumerable<MeshEvent.VtepJoined> Peers(VtepMesh.State state) => state.Joined.Values.Where(v => v.Node != node.Options.NodeName);
-
-    protected override VtepMesh.State? InUse(NodeState state) => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network);
 
     protected override string? SubjectOf(IEvent e) => e switch
     {

@@ -1,13 +1,12 @@
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Follows the cluster's virtual networks.</summary>
 public sealed class NetworksFollower(NodeParameters node)
-    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName))
+    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName), inUse: state => StateInUse.Networks(node, state))
 {
     /// <summary>Raised after each change of the state.</summary>
     public event Action? Changed;
@@ -22,8 +21,6 @@ public sealed class NetworksFollower(NodeParameters node)
         VirtualNetworkEvent.ClaimReleased released => released.NodeUid == node.NodeUid,
         _ => true,
     };
-
-    protected override VirtualNetworks.State? InUse(NodeState state) => StateInUse.Networks(node, state);
 
     protected override string? SubjectOf(IEvent e) => e is VirtualNetworkEvent.NetworkCreated created ? created.Network.Value : null;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
-using Fabric.Entities;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
@@ -10,7 +9,7 @@ namespace Fabric.Agent.Cluster;
 /// <summary>Passes this node's blocks and the cluster's CIDRs to the reconciler.</summary>
 /// <param name="confirmed">Called after the first adoption, once the stream of blocks has been read to its end.</param>
 public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, AgentLog log)
-    : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName))
+    : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
     private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;
 
@@ -24,8 +23,6 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
         PodCidrEvent.PodCidrFreed freed => freed.NodeUid == node.NodeUid,
         _ => true,
     };
-
-    protected override PodCidr.State? InUse(NodeState state) => StateInUse.PodCidrs(node, state);
 
     protected override string? SubjectOf(IEvent e) =>
         e is PodCidrEvent.PodCidrAssigned or PodCidrEvent.PodCidrFreed ? node.NodeUid : null;

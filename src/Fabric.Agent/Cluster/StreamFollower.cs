@@ -3,6 +3,7 @@ using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
+using Fabric.History;
 using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
@@ -25,7 +26,11 @@ public abstract class StreamFollower
 
 /// <inheritdoc/>
 /// <param name="history">How the node's journal stores the stream's states, for history queries; null if it does not store them.</param>
-public class StreamFollower<TState>(IReplicatedEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null) : StreamFollower
+/// <param name="inUse">
+/// For a stream without history: derives the state that the node's pods depend on. A rebuild adds it if the replica is older than the journal.
+/// </param>
+public class StreamFollower<TState>(
+    IReplicatedEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null, Func<NodeState, TState?>? inUse = null) : StreamFollower
     where TState : class
 {
     private readonly Dictionary<string, Causation> _causes = new(StringComparer.Ordinal);
@@ -45,7 +50,7 @@ public class StreamFollower<TState>(IReplicatedEntity<TState> entity, Persistenc
         _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
         // Until the copy has been read, only its number is compared.
         var journalled = new StreamPosition(context.Fold.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
-        var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => InUse(context.Fold.State));
+        var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Fold, cancellationToken));
         await TaskGroup.RunAsync(
             term => [replica.RunAsync(term), FollowAsync(context, replica, term), .. _record is null ? [] : (Task[])[_record.RunAsync(term)]],
             cancellationToken);
@@ -102,8 +107,16 @@ public class StreamFollower<TState>(IReplicatedEntity<TState> entity, Persistenc
         await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, cancellationToken);
     }
 
-    /// <summary>The part of the stream's state that the node's pods depend on. A rebuild adds it if the replica is older than the journal.</summary>
-    protected virtual TState? InUse(NodeState state) => null;
+    private async Task<TState?> ReadInUseAsync(NodeFold fold, CancellationToken cancellationToken)
+    {
+        // A node without running pods claims nothing: its journal may be of an earlier cluster.
+        if (!fold.State.Ports.Values.Any(port => port.IsWanted && !port.IsOrphaned))
+            return null;
+        if (history is null)
+            return inUse?.Invoke(fold.State);
+        var past = await PastStreams.ReadAsync(fold.Journal, history, fold.Journal.LastOrdering, cancellationToken);
+        return past?.Source == Id ? past.State : null;
+    }
 
     /// <summary>Whether this node acts on such an event, so that its journal needs a copy.</summary>
     protected virtual bool Concerns(IEvent e) => true;

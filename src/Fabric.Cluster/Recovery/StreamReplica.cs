@@ -13,7 +13,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private readonly IReplicatedEntity<TState> _entity;
     private readonly PersistenceId _id;
     private readonly ClusterReplicas _cluster;
-    private readonly Func<TState?> _inUse;
+    private readonly Func<Task<TState?>> _inUse;
     private readonly RebuildLock _lock;
     private readonly CheckpointWriter<TState> _checkpoint;
     private readonly ChangeSignal _auditRequested = new();
@@ -24,7 +24,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
 
     /// <param name="journalled">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
     /// <param name="inUse">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
-    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalled, Func<TState?> inUse)
+    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalled, Func<Task<TState?>> inUse)
     {
         (_entity, _id, _cluster, _inUse) = (entity, id, cluster, inUse);
         _lock = new RebuildLock(cluster.Store, id, cluster.Settings.Node.Node, cluster.Time);
@@ -140,7 +140,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
         var identity = await _cluster.Identity.ReadAsync(replica?.Store);
         if (await CheckAsync(cancellationToken) is not var (head, cause))
             return;
-        var inUse = replica?.Position.SequenceNr == newest.SequenceNr ? null : _inUse();
+        var inUse = replica?.Position.SequenceNr == newest.SequenceNr ? null : await _inUse();
         if (replica?.Store is { } known && identity.IsOfOtherClusterThan(known))
             (replica, inUse) = (null, null);
         var rebuilder = new StreamRebuilder<TState>(_entity, _cluster.Store, _cluster.Settings, _cluster.Time);

@@ -164,7 +164,8 @@ public sealed class StreamReplicaTests
         {
             ReadKubernetesClusterAsync = _ => Task.FromResult(_kubernetes),
         };
-        var replica = new StreamReplica<PodCidr.State>(new PodCidr(), Id, new(_store, _disks[node], settings, _time, default), StreamPosition.Start, () => null);
+        var replica = new StreamReplica<PodCidr.State>(new PodCidr(), Id, new(_store, _disks[node], settings, _time, default), StreamPosition.Start,
+            () => Task.FromResult<PodCidr.State?>(null));
         StreamRebuilt? rebuilt = null;
         await TaskGroup.RunAsync(term => [replica.RunAsync(term), FollowAsync()], default);
         return rebuilt;

@@ -7,7 +7,6 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Derives the cluster state that a node's running pods depend on from its journal.</summary>
-/// <remarks>A node without running pods claims nothing: its journal may be of an earlier cluster.</remarks>
 internal static class StateInUse
 {
     public static PodCidr.State? PodCidrs(NodeParameters node, NodeState state)
@@ -55,7 +54,7 @@ internal static class StateInUse
 
     private static VtepMesh.State? Mesh(NodeParameters node, NodeState state, ImmutableArray<Cidr> own, IEnumerable<TunnelEvent.TunnelOpened> tunnels)
     {
-        if (own.IsEmpty || !state.Ports.Values.Any(port => port.IsWanted && !port.IsOrphaned))
+        if (own.IsEmpty)
             return null;
         var members = tunnels.Select(t => new MeshEvent.VtepJoined(t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, 0, t.Addresses))
             .Append(new MeshEvent.VtepJoined(node.Options.NodeName, node.NodeUid, node.Vteps, own, 0));

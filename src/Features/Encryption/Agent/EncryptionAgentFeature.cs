@@ -27,7 +27,7 @@ public sealed class EncryptionAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new PlaintextFlows(options.Encryption.Mode == EncryptionMode.Strict);
 
     public override void AddServices(IServiceCollection services, NodeOptions options) => services
-        .AddClusterStream(ClusterKeys.Stream)
+        .AddClusterStream(ClusterKeys.Stream, inUse: KeysInUse.Of)
         .AddSingletonController((_, term) => new ClusterKeysController(term))
         .AddSingleton<SessionWatch>().AddSingleton<FirewallWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
         .AddPart<EncryptionController>().AddPart<KeyPublisher>().AddPart<EncryptionMtuReconciler>()

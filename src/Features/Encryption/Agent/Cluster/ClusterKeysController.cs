@@ -12,7 +12,7 @@ public sealed class ClusterKeysController(SingletonTerm term) : ISingletonContro
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
         var members = term.Members.Members;
-        foreach (var gone in _keys.State.Members.Values.Select(m => m.Published).Where(keys => members.GetValueOrDefault(keys.Node)?.Uid != keys.NodeUid))
+        foreach (var gone in _keys.State.Members.Values.Select(m => m.Published).Where(IsGone))
         {
             var withdraw = new ClusterKeys.Command.Withdraw(new NodeRef(gone.Node, gone.NodeUid), "it is no longer a member");
             if (term.Unless(await _keys.AskAsync(withdraw, cancellationToken)) is { } retry)
@@ -25,4 +25,9 @@ public sealed class ClusterKeysController(SingletonTerm term) : ISingletonContro
             ? term.Unless(await _keys.AskAsync(new ClusterKeys.Command.SetMtu(!state.IsMtuReduced), cancellationToken))
             : null;
     }
+
+    /// <summary>A node with pod CIDRs that the membership does not know was lost by the store, not removed. Its peers must keep encrypting.</summary>
+    private bool IsGone(ClusterKeyEvent.KeysPublished keys) => term.Members.Members.TryGetValue(keys.Node, out var member)
+        ? member.Uid != keys.NodeUid
+        : term.Members.Former.ContainsKey(keys.NodeUid) || !term.Entities.PodCidr.State.Assigned.ContainsKey(keys.NodeUid);
 }

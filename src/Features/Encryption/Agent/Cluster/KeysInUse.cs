@@ -1,0 +1,21 @@
+using System.Collections.Immutable;
+using Fabric.Agent.Options;
+using Fabric.Entities;
+
+namespace Fabric.Encryption.Agent;
+
+/// <summary>The public keys in a node's journal. A rebuilt store without them would make the node send plaintext.</summary>
+internal static class KeysInUse
+{
+    public static ClusterKeys.State? Of(NodeParameters node, NodeState state)
+    {
+        var own = state.Encryption;
+        if (own.Keys.IsEmpty)
+            return null;
+        // The journal does not have the peers' modes. Each peer corrects its entry.
+        var members = own.ByPeer.Values.Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, own.Keys, null))
+            .Select(peer => new ClusterKeyEvent.KeysPublished(peer.Peer, peer.PeerUid, peer.Port, peer.Keys, own.Mode == EncryptionMode.Strict));
+        return new ClusterKeys.State(
+            members.ToImmutableSortedDictionary(keys => keys.Node, keys => new ClusterKeys.Entry(keys)), state.Bridge.Configured?.ReservedBytes > 0);
+    }
+}
