@@ -74,6 +74,8 @@ public sealed partial class ApiState
             {
                 foreach (var (itsKey, its) in _now[custom])
                     Store(custom, itsKey, its, null);
+                foreach (var watch in _watches.Where(watch => watch.Kind.Resource == custom.Resource).ToList())
+                    watch.Close();
             }
         }
         Store(kind, key, before, null);

@@ -122,6 +122,29 @@ public sealed partial class ApiState(TimeProvider time, Func<string>? newUid = n
         }
     }
 
+    /// <summary>How often a backup has been restored.</summary>
+    public int Restores { get; private set; }
+
+    /// <summary>Takes a snapshot, as of etcd.</summary>
+    /// <returns>Restores it without a bumped revision, and ends all watches, as the API server's restart does.</returns>
+    public Action Backup()
+    {
+        lock (_lock)
+        {
+            var (objects, kinds, revision) = (_now, _kinds, Revision);
+            return () =>
+            {
+                lock (_lock)
+                {
+                    (_now, _compacted, _kinds, Revision, _compactedAt) = (objects, objects, kinds, revision, revision);
+                    _history.Clear();
+                    Restores++;
+                    CloseWatches();
+                }
+            };
+        }
+    }
+
     private (long Revision, string? After) WhereToList(ListOptions options)
     {
         var version = options.ResourceVersion is { Length: > 0 } given ? ParseVersion(given) : (long?)null;
