@@ -5,6 +5,7 @@ namespace Fabric.Cluster;
 /// <summary>A named record that its holder renews.</summary>
 /// <param name="Version">
 /// The version that compare-and-set compares. It changes with every write, and a store never uses one twice, not even after a deletion.
+/// Only a restore from a backup takes versions back.
 /// </param>
 /// <param name="Duration">How long the lease lasts after a renewal. Stores never judge that: observers do, each by its own monotonic clock.</param>
 /// <param name="Value">UTF-8 JSON.</param>

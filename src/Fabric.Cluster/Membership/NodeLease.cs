@@ -17,9 +17,10 @@ public sealed class NodeLease(
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly ChangeSignal _published = new();
+    private readonly ChangeSignal _requested = new();
     private ImmutableArray<NodeInterface>? _interfaces;
     private HeldLease? _held;
+    private bool _isDue;
 
     // An incarnation that may have been written. Others may have seen it, although the lease is gone by now.
     private long _doubtful;
@@ -39,8 +40,17 @@ public sealed class NodeLease(
     /// <summary>Puts the node's interfaces into the lease, which is then renewed at once.</summary>
     public void Publish(ImmutableArray<NodeInterface> interfaces)
     {
+        if (_interfaces == interfaces)
+            return;
         _interfaces = interfaces;
-        _published.Raise();
+        RenewNow();
+    }
+
+    /// <summary>Renews the lease without waiting for its turn, which may be a minute away. Call it when the store may have lost the lease.</summary>
+    public void RenewNow()
+    {
+        _isDue = true;
+        _requested.Raise();
         Heard?.Changed.Raise();
     }
 
@@ -111,7 +121,7 @@ public sealed class NodeLease(
             while (true)
             {
                 held.Duration = Heard is { IsHeardHere: true } ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
-                Record = Record! with { Interfaces = _interfaces };
+                (Record, _isDue) = (Record! with { Interfaces = _interfaces }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;
                 // After a failed write the next one comes sooner: two thirds of the duration are left at best.
@@ -157,7 +167,7 @@ public sealed class NodeLease(
     private async Task WhileHeardAsync(TimeSpan atMost, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();
-        while (atMost - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero && Record!.Interfaces == _interfaces)
+        while (atMost - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero && !_isDue)
         {
             var seen = Heard!.Changed.Count;
             if (!Heard.IsHeardHere)
@@ -169,12 +179,12 @@ public sealed class NodeLease(
         }
     }
 
-    /// <summary>Ends early when there are other interfaces to publish.</summary>
+    /// <summary>Ends early after <see cref="RenewNow"/>.</summary>
     private async Task PauseAsync(TimeSpan atMost, CancellationToken cancellationToken)
     {
-        var seen = _published.Count;
-        if (Record!.Interfaces == _interfaces)
-            await _published.WaitAsync(seen, atMost, time, cancellationToken);
+        var seen = _requested.Count;
+        if (!_isDue)
+            await _requested.WaitAsync(seen, atMost, time, cancellationToken);
     }
 
     private async Task<NodeLeaseEnd?> WriteAsync(HeldLease held, CancellationToken cancellationToken)
@@ -182,11 +192,15 @@ public sealed class NodeLease(
         switch (await held.PutAsync(Record!.Encode(), cancellationToken))
         {
             case HoldOutcome.Taken { Current: null }:
-                // Somebody deleted the lease by hand. This node is alive, so it writes the lease again.
+                // The lease was deleted, or is missing from a restored store. This node is alive, so it writes the lease again.
                 held.Expect(0);
                 return await WriteAsync(held, cancellationToken);
             case HoldOutcome.Taken { Current: { } current } when NodeLeaseRecord.TryDecode(current.Value.Span) is { } other:
-                return new NodeLeaseEnd.Displaced(other);
+                // A restored store may have the lease of this node's earlier start, or of its earlier installation. A successor writes a higher version.
+                if (other.Incarnation >= Record.Incarnation || other.Uid != Record.Uid && current.Version > held.Version)
+                    return new NodeLeaseEnd.Displaced(other);
+                held.Expect(current.Version);
+                return await WriteAsync(held, cancellationToken);
             case HoldOutcome.Taken:
                 report($"this version can't read the lease of node {identity.Node}");
                 return null;

@@ -25,6 +25,31 @@ public sealed class ReachableAgentsTests
         await StopAsync(nodes, runs);
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_cluster_recovers_from_deleted_or_outdated_leases(bool areDeleted) => SimulatedLoop.Run(async time =>
+    {
+        var (nodes, runs) = await StartAsync(time);
+        var store = nodes[0].Store;
+        foreach (var lease in await store.ReadLeasesAsync("", default))
+        {
+            var earlier = lease.Name == SingletonLeaseRecord.LeaseName ? new SingletonLeaseRecord(new NodeName("former"), "former", 1).Encode()
+                : (NodeLeaseRecord.TryDecode(lease.Value.Span)! with { Incarnation = 0 }).Encode();
+            await (areDeleted ? store.DeleteLeaseAsync(lease.Name, lease.Version, default)
+                : store.PutLeaseAsync(lease.Name, earlier, lease.Duration, lease.Version, default));
+        }
+
+        Array.ForEach(nodes, n => n.Lease!.RenewNow());
+        await Task.Delay(2 * Lease, time);
+
+        Assert.Single(nodes, n => n.IsHolder);
+        Assert.Equal([1L, 1L, 1L],
+            (await store.ReadLeasesAsync(NodeLeaseRecord.Prefix, default)).Select(l => NodeLeaseRecord.TryDecode(l.Value.Span)!.Incarnation));
+        Assert.All(nodes[0].Members!.Members.Values, m => Assert.Equal(MemberState.Up, m.State));
+        await StopAsync(nodes, runs);
+    });
+
     [Fact]
     public void A_node_that_dies_is_unreachable_soon_after_its_agent_is_silent() => SimulatedLoop.Run(async time =>
     {
