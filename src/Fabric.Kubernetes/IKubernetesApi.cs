@@ -40,7 +40,9 @@ public interface IKubernetesApi : IKubernetesReader
     /// </summary>
     /// <param name="resourceVersion">Of a list, an object or a bookmark.</param>
     /// <param name="accepted">Called when the server has accepted the request. The first event may come minutes later, or never.</param>
-    /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: list again.</exception>
+    /// <exception cref="KubernetesException">
+    /// With <see cref="ApiFault.Expired"/>: list again. The version is too old, or etcd may have been restored, so the list may have lower versions.
+    /// </exception>
     IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
         CancellationToken cancellationToken)
         where T : class, IApiObject;
@@ -49,7 +51,11 @@ public interface IKubernetesApi : IKubernetesReader
 /// <summary>One page of a list (Kubernetes API concepts, "Retrieving large results sets in chunks").</summary>
 /// <param name="ResourceVersion">The version of the whole list. A watch from it brings all later changes.</param>
 /// <param name="Continue">The token that asks for the next page; null on the last one.</param>
-public sealed record ObjectPage<T>(ImmutableArray<T> Items, string ResourceVersion, string? Continue);
+public sealed record ObjectPage<T>(ImmutableArray<T> Items, string ResourceVersion, string? Continue)
+{
+    /// <summary>How many objects follow this page. Null on the last page, and for a query with a selector.</summary>
+    public long? Remaining { get; init; }
+}
 
 /// <summary>Which objects to list or to watch.</summary>
 /// <param name="Namespace">Null: all.</param>
@@ -67,6 +73,14 @@ public abstract record WatchEvent<T>
     private WatchEvent()
     {
     }
+
+    /// <summary>The version from which a later watch continues.</summary>
+    public string? Version => this switch
+    {
+        Put put => put.Object.Metadata.ResourceVersion,
+        Deleted deleted => deleted.Object.Metadata.ResourceVersion,
+        _ => ((Bookmark)this).ResourceVersion,
+    };
 
     /// <summary>An object is new, has changed, or has begun to match the query.</summary>
     public sealed record Put(T Object, bool IsNew) : WatchEvent<T>;

@@ -11,7 +11,7 @@ public interface IKubernetesReader
     /// <param name="limit">The most objects on a page; 0: all.</param>
     /// <param name="continueFrom">Null: the first page.</param>
     /// <param name="resourceVersion">
-    /// Null: the newest state, from the storage. "0": whatever the server has cached, which is cheap and may be old.
+    /// Null: a consistent read. "0": whatever the server has cached, which may be stale. Another version, without a limit: the cache, at least that new.
     /// </param>
     /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: begin again with the first page.</exception>
     Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion,

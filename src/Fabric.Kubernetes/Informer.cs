@@ -11,8 +11,8 @@ namespace Fabric.Kubernetes;
 /// They look at the present objects, so a slow one misses nothing.
 /// </para>
 /// <para>
-/// When a watch ends, the next one continues from its last version. If that version is too old (410), the informer lists again, which also shows what
-/// was deleted meanwhile. After a failure it keeps the known objects and waits, longer each time. Used on one loop.
+/// When a watch ends, the next one continues from its last version. If that has expired, the informer lists again. Every list is consistent, because
+/// followers take a missing object for a deleted one. After a failure it keeps the known objects and backs off. Used on one loop.
 /// </para>
 /// </remarks>
 /// <param name="keep">Called once for each object that comes.</param>
@@ -32,24 +32,30 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan AbsentPause = TimeSpan.FromMinutes(1);
+    /// <summary>A kind with more objects than this is worth listing from the cache.</summary>
+    private const int ManyObjects = 1000;
 
-    /// <summary>API servers send a bookmark about every minute. A watch from a version that etcd does not have, as after a restore, gets none.</summary>
+    /// <summary>The pause after a failure that only an operator can end, such as a missing permission. Jitter may double it.</summary>
+    private static readonly Backoff LastingFaults = new(LeastPause, TimeSpan.FromSeconds(30));
+
+    private static readonly Backoff TransientFaults = new(LeastPause, TimeSpan.FromSeconds(10));
+
+    /// <summary>API servers send a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
 
-    private readonly Backoff _backoff = new(LeastPause, TimeSpan.FromSeconds(30));
     private string? _version;
-    private string? _seen;
     private long? _heardAt;
-    private bool _isCacheBehind;
     private bool _isCopyUnconfirmed;
     private int _throttles;
 
+    // Attempts since a watch last worked.
+    private int _attempts;
+
     /// <summary>
-    /// Whether lists may come from the API server's cache. The first one may then be old, and the watch brings what it lacks. Other lists make etcd
-    /// read all objects of the kind, unless the query names one.
+    /// Whether a kind with many objects is listed from the API server's cache, once that has caught up with etcd. Before Kubernetes 1.31, other lists
+    /// make etcd read all objects of the kind, whatever the selector.
     /// </summary>
-    /// <remarks>The cache gives a list in one piece, so this is for few or small objects (Kubernetes API concepts, "Resource versions").</remarks>
+    /// <remarks>The cache returns a list in one piece, so this is for a small result (Kubernetes API concepts, "Resource versions").</remarks>
     public bool TakesCached { get; init; }
 
     /// <summary>
@@ -59,6 +65,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     /// <summary>
     /// Whether a cluster may lack the kind. That is no fault then: nothing is reported, there are no objects, and the informer waits for its definition.
+    /// If the kind disappears while it has objects, they stay in effect, and that is a fault.
     /// </summary>
     public bool MayBeAbsent { get; init; }
 
@@ -90,43 +97,36 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     {
         while (true)
         {
-            var began = time.GetTimestamp();
             var isAnew = _version is null;
+            KubernetesException? failure = null;
+            _attempts++;
             try
             {
                 if (isAnew)
                     await LoadAsync(cancellationToken);
                 await WatchAsync(cancellationToken);
-                // A server that ends each watch at once must not be asked without end.
-                if (time.GetElapsedTime(began) < LeastPause)
-                    await PauseAsync(cancellationToken);
+                if (_attempts == 0)
+                    continue;
             }
-            catch (KubernetesException e) when (MayBeAbsent && e.Fault == ApiFault.NotFound)
+            catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
             {
-                _version = null;
-                Take(ImmutableSortedDictionary<ObjectKey, TKept>.Empty);
-                Heard(null);
-                var pause = await WaitForDefinitionAsync(cancellationToken) ? LeastPause : AbsentPause;
-                await Task.Delay(pause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
+                (_version, _heardAt) = (null, null);
+                failure = await WaitForKindAsync(e, cancellationToken);
             }
             catch (KubernetesException e)
             {
-                _heardAt = null;
-                var isAtOnce = isAnew && !_isCopyUnconfirmed && time.GetElapsedTime(began) < LeastPause;
-                // A cache that has not come as far as this follower answers with a timeout. With an etcd from a backup it never comes as far.
-                _isCacheBehind = e.Fault is ApiFault.Timeout or ApiFault.Expired && (_version is null || isAtOnce);
+                (failure, _heardAt) = (e, null);
                 if (e.Fault == ApiFault.Expired)
                     _version = null;
-                // A watch may end with an expired version, and a new list follows at once. Only if the version of that list expires at once too,
-                // report it and pause.
-                if (e.Fault == ApiFault.Expired && !isAtOnce)
+                // An expired version is a fault only if it comes from a list that was just read.
+                if (e.Fault == ApiFault.Expired && (!isAnew || _isCopyUnconfirmed || _attempts == 0))
                     continue;
-                if (e.Fault != ApiFault.TooManyRequests || ++_throttles > ToleratedThrottles)
-                    Failed(e);
-                if (e.Fault == ApiFault.NotFound && await WaitForDefinitionAsync(cancellationToken))
-                    _backoff.Reset();
-                await PauseAsync(cancellationToken);
+                Failed(e);
             }
+            if (failure is { IsHeldBack: true })
+                _attempts = 0;
+            var pause = (failure is { IsTransient: false } ? LastingFaults : TransientFaults).Delay(Math.Max(1, _attempts));
+            await Task.Delay(pause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
         }
     }
 
@@ -166,19 +166,35 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private async Task<string?> ListAsync(Action<ObjectKey, TKept> add, CancellationToken cancellationToken)
     {
-        ObjectPage<T> page;
-        string? next = null;
-        // With a limit, only "0" is answered from the cache.
-        var from = TakesCached && !_isCacheBehind ? _seen ?? "0" : null;
-        do
+        var page = TakesCached ? await TryListCachedAsync(cancellationToken) : null;
+        page ??= await api.ListAsync(kind, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
+        while (true)
         {
-            page = await api.ListAsync(kind, query, from is null or "0" ? PageSize : 0, next, next is null ? from : null, cancellationToken);
             foreach (var o in page.Items)
                 add(ObjectKey.Of(o), keep(o));
-            next = page.Continue;
+            if (page.Continue is null)
+                return page.ResourceVersion;
+            page = await api.ListAsync(kind, query, PageSize, page.Continue, resourceVersion: null, cancellationToken);
         }
-        while (next is not null);
-        return page.ResourceVersion;
+    }
+
+    /// <summary>Reads etcd's current version with a list of one object, and asks the cache for a list that is at least as new.</summary>
+    /// <returns>Null if an ordinary list is cheap, or the cache is behind. The cache of a kind that rarely changes can lag for minutes.</returns>
+    private async Task<ObjectPage<T>?> TryListCachedAsync(CancellationToken cancellationToken)
+    {
+        var unfiltered = new ObjectQuery(query.Namespace);
+        var sample = await api.ListAsync(kind, unfiltered, limit: 1, continueFrom: null, resourceVersion: null, cancellationToken);
+        if (sample.Continue is null && (query == unfiltered || sample.Items.IsEmpty))
+            return sample;
+        try
+        {
+            return sample.Remaining >= ManyObjects
+                ? await api.ListAsync(kind, query, limit: 0, continueFrom: null, sample.ResourceVersion, cancellationToken) : null;
+        }
+        catch (KubernetesException e) when (e is { Fault: ApiFault.Timeout, RetryAfter: not null, IsHeldBack: false })
+        {
+            return null;
+        }
     }
 
     private void Take(ImmutableSortedDictionary<ObjectKey, TKept> all)
@@ -198,56 +214,102 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private async Task WatchAsync(CancellationToken cancellationToken)
     {
-        // Quiet objects send no event, and bookmarks are optional, so an accepted watch must be enough to end a fault.
-        await foreach (var e in api.WatchAsync(kind, query, _version!, ClearFault, cancellationToken))
+        long? acceptedAt = null;
+        try
         {
-            _isCopyUnconfirmed = false;
-            switch (e)
-            {
-                case WatchEvent<T>.Put put:
-                    var (before, kept) = (Objects, keep(put.Object));
-                    // This returns the same dictionary if it has an equal value.
-                    Objects = Objects.SetItem(ObjectKey.Of(put.Object), kept);
-                    Heard(put.Object.Metadata.ResourceVersion);
-                    Told?.Invoke(ObjectKey.Of(put.Object), kept);
-                    if (ReferenceEquals(before, Objects))
-                        continue;
-                    break;
-                case WatchEvent<T>.Deleted deleted:
-                    Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
-                    Heard(deleted.Object.Metadata.ResourceVersion);
-                    Told?.Invoke(ObjectKey.Of(deleted.Object), default);
-                    break;
-                case WatchEvent<T>.Bookmark bookmark:
-                    Heard(bookmark.ResourceVersion);
-                    continue;
-            }
-            Changed.Raise();
+            await foreach (var e in api.WatchAsync(kind, query, _version!, Accepted, cancellationToken))
+                Apply(e);
+        }
+        finally
+        {
+            // A server that ends each watch at once gets a backoff too.
+            if (acceptedAt is { } at && time.GetElapsedTime(at) >= LeastPause)
+                _attempts = 0;
+            else
+                _attempts = Math.Max(1, _attempts);
+        }
+
+        // Quiet objects send no event, and bookmarks are optional, so an accepted watch must be enough to end a fault.
+        void Accepted()
+        {
+            acceptedAt = time.GetTimestamp();
+            ClearFault();
         }
     }
 
-    /// <summary>Watches for the kind's CustomResourceDefinition. Polling for absent kinds would be most of an idle agent's requests.</summary>
-    /// <returns>Whether it has just been created. False when the watch has ended or is not permitted, or if it exists but the kind is not served.</returns>
-    private async Task<bool> WaitForDefinitionAsync(CancellationToken cancellationToken)
+    private void Apply(WatchEvent<T> e)
+    {
+        (_isCopyUnconfirmed, _attempts) = (false, 0);
+        Heard(e.Version);
+        var before = Objects;
+        switch (e)
+        {
+            case WatchEvent<T>.Put put:
+                var kept = keep(put.Object);
+                // This returns the same dictionary if it has an equal value.
+                Objects = Objects.SetItem(ObjectKey.Of(put.Object), kept);
+                Told?.Invoke(ObjectKey.Of(put.Object), kept);
+                break;
+            case WatchEvent<T>.Deleted deleted:
+                Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
+                Told?.Invoke(ObjectKey.Of(deleted.Object), default);
+                break;
+        }
+        if (!ReferenceEquals(before, Objects))
+            Changed.Raise();
+    }
+
+    /// <summary>Handles a 404: checks that the kind is really absent, and watches its definition. Polling would be most of an idle agent's requests.</summary>
+    /// <returns>Why the definition can't be watched, or null.</returns>
+    private async Task<KubernetesException?> WaitForKindAsync(KubernetesException notFound, CancellationToken cancellationToken)
     {
         var (definitions, named) = (CustomResourceDefinitionObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={kind}"));
+        var isAbsent = false;
         try
         {
-            var known = await api.ListAsync(definitions, named, limit: 0, continueFrom: null, "0", cancellationToken);
-            return known.Items.IsEmpty && await api.WatchAsync(definitions, named, known.ResourceVersion, accepted: null, cancellationToken)
-                .AnyAsync(e => e is WatchEvent<CustomResourceDefinitionObject>.Put, cancellationToken);
+            var known = await api.ListAsync(definitions, named, limit: 0, continueFrom: null, resourceVersion: null, cancellationToken);
+            if (known.Items.Any(definition => definition.Serves(kind.Version)))
+            {
+                // This API server is starting or stale.
+                Failed(notFound);
+                return null;
+            }
+            isAbsent = true;
+            TakeAbsence(notFound);
+            await foreach (var e in api.WatchAsync(definitions, named, known.ResourceVersion, accepted: null, cancellationToken))
+            {
+                _attempts = 0;
+                if (e is WatchEvent<CustomResourceDefinitionObject>.Put put && put.Object.Serves(kind.Version))
+                    break;
+            }
+            return null;
         }
-        catch (KubernetesException)
+        catch (KubernetesException e)
         {
-            return false;
+            // The ClusterRole of an earlier release does not allow reading definitions.
+            if (e.Fault == ApiFault.Forbidden)
+                TakeAbsence(notFound);
+            else if (!isAbsent)
+                Failed(e);
+            return e;
         }
+    }
+
+    private void TakeAbsence(KubernetesException notFound)
+    {
+        if (MayBeAbsent && Objects.IsEmpty)
+        {
+            Take(Objects);
+            ClearFault();
+            return;
+        }
+        Failed(new KubernetesException(notFound.Request, ApiFault.NotFound, $"{notFound.Reason}; apply the CustomResourceDefinition {kind}", true));
     }
 
     private void Heard(string? version)
     {
-        _seen = _version = version ?? _version;
+        _version = version ?? _version;
         _heardAt = time.GetTimestamp();
-        _backoff.Reset();
         ClearFault();
     }
 
@@ -263,6 +325,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private void Failed(KubernetesException e)
     {
+        if (e.Fault == ApiFault.TooManyRequests && ++_throttles <= ToleratedThrottles)
+            return;
         var isNews = Fault?.Fault != e.Fault;
         Fault = e;
         if (!isNews)
@@ -270,6 +334,4 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         report($"{Subject} can't be watched, so their last known state stays in effect: {e.Message}");
         Changed.Raise();
     }
-
-    private Task PauseAsync(CancellationToken cancellationToken) => Task.Delay(_backoff.Next() * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
 }

@@ -19,6 +19,9 @@ public sealed class KubernetesException(
 
     public TimeSpan? RetryAfter { get; } = retryAfter;
 
+    /// <summary>Whether the client did not send the request, because it is backing off. The caller then needs no backoff of its own.</summary>
+    public bool IsHeldBack { get; init; }
+
     /// <summary>Whether the same request may succeed later without anybody's help.</summary>
     public bool IsTransient => Fault is ApiFault.Unreachable or ApiFault.Timeout or ApiFault.TooManyRequests or ApiFault.Unavailable
         or ApiFault.Internal;

@@ -19,6 +19,7 @@ namespace Fabric.Kubernetes;
 [JsonSerializable(typeof(NamespaceObject))]
 [JsonSerializable(typeof(CustomResourceDefinitionObject))]
 [JsonSerializable(typeof(ApiStatus))]
+[JsonSerializable(typeof(ExecCredential))]
 [JsonSerializable(typeof(Deletion))]
 [JsonSerializable(typeof(WatchLine))]
 [JsonSerializable(typeof(MetadataPatch))]

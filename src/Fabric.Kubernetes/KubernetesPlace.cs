@@ -15,6 +15,9 @@ public sealed record KubernetesPlace(string Namespace = KubernetesPlace.DefaultN
     /// </summary>
     public Func<CancellationToken, Task<ImmutableArray<IPEndPoint>>>? Servers { get; init; }
 
+    /// <summary>Null: each client has a connection of its own.</summary>
+    public SharedApiConnections? Connections { get; init; }
+
     /// <summary>As <c>--cluster-store</c> takes it.</summary>
     public override string ToString()
     {

@@ -18,6 +18,9 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
 {
     private readonly List<ApiWatch> _watches = [];
 
+    /// <summary>The versions that this client has seen after each restore. The real client expires all others during the restore's outage.</summary>
+    private readonly HashSet<(int Restores, string? Version)> _seen = [];
+
     /// <summary>
     /// Awaited before each request, a watch's beginning too. It may delay it, or fail with <see cref="KubernetesException"/>.
     /// </summary>
@@ -59,8 +62,12 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         await Request(new ApiRequest("LIST", kind, query.Namespace, null) { ResourceVersion = resourceVersion }, k =>
         {
             var page = State.List(k, Options(query) with { Limit = limit, Continue = continueFrom, ResourceVersion = resourceVersion });
+            See(State.Restores, page.Revision.ToString(CultureInfo.InvariantCulture));
             return new ObjectPage<T>(
-                [.. page.Items.Select(item => Read(kind, item))], page.Revision.ToString(CultureInfo.InvariantCulture), page.Continue);
+                [.. page.Items.Select(item => Read(kind, item))], page.Revision.ToString(CultureInfo.InvariantCulture), page.Continue)
+            {
+                Remaining = page.RemainingItemCount,
+            };
         }, cancellationToken);
 
     public async Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
@@ -107,7 +114,9 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
     {
         var request = new ApiRequest("WATCH", kind, query.Namespace, null);
         var options = Options(query) with { ResourceVersion = resourceVersion };
-        using var watch = await Request(request, k => State.Watch(k, options, wantsBookmarks: true), cancellationToken);
+        var restores = State.Restores;
+        using var watch = await Request(request, k => State.Restores == 0 || _seen.Contains((State.Restores, resourceVersion))
+            ? State.Watch(k, options, wantsBookmarks: true) : throw ApiStatusException.Expired("etcd was restored"), cancellationToken);
         _watches.Add(watch);
         try
         {
@@ -116,6 +125,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
             {
                 while (watch.TryRead(out var read))
                 {
+                    See(restores, Meta.Version(read.Object));
                     yield return read.Type switch
                     {
                         "DELETED" => new WatchEvent<T>.Deleted(Read(kind, read.Object)),
@@ -150,6 +160,12 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         if (After is { } after)
             await after(request, cancellationToken);
         return result;
+    }
+
+    private void See(int restores, string? version)
+    {
+        if (restores > 0)
+            _seen.Add((restores, version));
     }
 
     private WriteOptions Writer() => new(fieldManager);

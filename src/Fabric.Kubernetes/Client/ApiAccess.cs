@@ -1,10 +1,6 @@
 using System.Net;
-using System.Net.Security;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Fabric.Actors;
-using k8s;
 using k8s.Exceptions;
 
 namespace Fabric.Kubernetes;
@@ -29,8 +25,10 @@ internal sealed class ApiAccess : IDisposable
             { Context: null } => place.Kubeconfig,
             _ => $"context {place.Context} of {place.Kubeconfig}",
         };
-        var configuration = KubernetesConfiguration.Read(place, time);
-        CanMove = configuration.Host.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
+        var read = KubernetesConfiguration.Read(place, time);
+        var configuration = read.Client;
+        ExpiresAt = read.ExpiresAt;
+        CanMove = Uri.TryCreate(configuration.Host, UriKind.Absolute, out var url) && url is { Scheme: "https", AbsolutePath: "/" };
         UnreachableAdvice = place.Kubeconfig is null && server is null && !File.Exists(Path.Combine(ApiServerAddress.Folder, "host"))
             ? $" If the cluster has no kube-proxy, {ApiServerAddress.Remedy}." : "";
         if (server is not null && CanMove)
@@ -42,7 +40,7 @@ internal sealed class ApiAccess : IDisposable
         ServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? null : configuration.TlsServerName;
         try
         {
-            Client = Make(configuration);
+            Client = Make(read);
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
@@ -55,7 +53,12 @@ internal sealed class ApiAccess : IDisposable
     /// <summary>The server in place of the configured one; null: that one.</summary>
     public IPEndPoint? Server { get; }
 
-    /// <summary>Whether another server may be asked. Without TLS nothing would say that it is one of this cluster.</summary>
+    /// <summary>When the credentials expire, if that is known.</summary>
+    public DateTimeOffset? ExpiresAt { get; }
+
+    /// <summary>
+    /// Whether another server may be used. Without TLS it could belong to another cluster. A URL with a path names a gateway, which has its own credentials.
+    /// </summary>
     public bool CanMove { get; }
 
     /// <summary>A sentence to append when no connection comes about; may be empty.</summary>
@@ -80,14 +83,20 @@ internal sealed class ApiAccess : IDisposable
 
     public void Dispose() => Client.Dispose();
 
-    private static k8s.Kubernetes Make(KubernetesClientConfiguration configuration)
+    /// <summary>Appends a path from the API's root to the server's URL, which may have a path itself.</summary>
+    public Uri UrlOf(string path) => new(Client.BaseUri.GetLeftPart(UriPartial.Path).TrimEnd('/') + path);
+
+    private static k8s.Kubernetes Make(KubernetesConfiguration read)
     {
+        var configuration = read.Client;
         // Each request has its own deadline, and a watch has none.
         configuration.HttpClientTimeout = Timeout.InfiniteTimeSpan;
         configuration.UserAgent = "fabric";
         // Each watch has a connection of its own: none waits behind another, and a broken one breaks nothing else.
         configuration.DisableHttp2 = true;
-        var (authorities, own) = TakeCertificates(configuration);
+        // The package would not check the name in the server's certificate.
+        var authorities = configuration.SslCaCerts;
+        configuration.SslCaCerts = null;
         configuration.FirstMessageHandlerSetup = handler =>
         {
             handler.AllowAutoRedirect = false;
@@ -96,7 +105,14 @@ internal sealed class ApiAccess : IDisposable
             handler.ConnectTimeout = TimeSpan.FromSeconds(5);
             handler.PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60);
             handler.ConnectCallback = KeepAliveConnection.ConnectAsync;
-            handler.SslOptions.ClientCertificateContext = own;
+            handler.SslOptions.ClientCertificateContext = read.Certificate;
+            handler.Proxy = ApiProxy.For(new Uri(configuration.Host), read.ProxyUrl, Environment.GetEnvironmentVariable);
+            handler.UseProxy = handler.Proxy is not null;
+            if (!read.Headers.IsEmpty)
+            {
+                handler.PlaintextStreamFilter = (context, _) => ValueTask.FromResult(context.InitialRequestMessage.Method == HttpMethod.Connect
+                    ? context.PlaintextStream : new RepeatedHeaderStream(context.PlaintextStream, read.Headers));
+            }
             if (authorities is not null)
             {
                 handler.SslOptions.RemoteCertificateValidationCallback =
@@ -104,22 +120,5 @@ internal sealed class ApiAccess : IDisposable
             }
         };
         return new k8s.Kubernetes(configuration);
-    }
-
-    /// <summary>
-    /// Takes the certificates out of the configuration: the package would not compare the name in the server's, and send the client's without its chain.
-    /// </summary>
-    private static (X509Certificate2Collection? Authorities, SslStreamCertificateContext? Own) TakeCertificates(KubernetesClientConfiguration configuration)
-    {
-        var authorities = configuration.SslCaCerts;
-        var certificate = Text(configuration.ClientCertificateFilePath, configuration.ClientCertificateData);
-        var key = Text(configuration.ClientKeyFilePath, configuration.ClientCertificateKeyData);
-        configuration.SslCaCerts = null;
-        (configuration.ClientCertificateFilePath, configuration.ClientCertificateData) = (null, null);
-        (configuration.ClientKeyFilePath, configuration.ClientCertificateKeyData) = (null, null);
-        return (authorities, certificate is null || key is null ? null : ClientCertificate.Read(certificate, key));
-
-        static string? Text(string? file, string? data) => !string.IsNullOrWhiteSpace(file) ? File.ReadAllText(file)
-            : string.IsNullOrWhiteSpace(data) ? null : Encoding.UTF8.GetString(Convert.FromBase64String(data));
     }
 }

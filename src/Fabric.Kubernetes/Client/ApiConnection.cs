@@ -6,87 +6,116 @@ using k8s.Exceptions;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>Sends requests to one API server, with valid credentials and within a budget, and reports failures as typed exceptions.</summary>
+/// <summary>Sends requests to a cluster's API server with valid credentials, and reports failures as typed exceptions.</summary>
 /// <remarks>
-/// Address, authorities, certificates and tokens may all be renewed while it is open. So it reads the configuration again when the server refuses the
-/// credentials, and when no connection comes about although the files have changed. If they have not, it turns to the next server that the place knows. May be
-/// used from any thread.
+/// It reloads the configuration when the credentials expire or are refused, and when the server fails and the files have changed. If they have not, it
+/// fails over to the next known server. A server has also failed if it accepts connections but has lost etcd. Thread-safe.
 /// </remarks>
 internal sealed class ApiConnection : IDisposable
 {
-    private const double RequestsPerSecond = 20;
-    private const int Burst = 40;
+    /// <summary>The minimum time between two reloads for new credentials, and between two failovers.</summary>
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(5), FailoverInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The configuration is read again at most this often.</summary>
-    private static readonly TimeSpan RenewAfter = TimeSpan.FromSeconds(5);
+    /// <summary>A request that its caller cancels after this time counts as timed out. Lease writes have a shorter deadline than the client.</summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan MostRest = TimeSpan.FromSeconds(60);
+    /// <summary>One wrong header must not stop a watch or a lease for hours.</summary>
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(60);
 
     private readonly Lock _gate = new();
     private readonly KubernetesPlace _place;
     private readonly TimeProvider _time;
-    private readonly RequestBudget _budget;
+    private readonly RequestBackoff _backoff;
     private volatile ApiAccess _access;
     private volatile string? _unreadable;
+    private volatile CancellationTokenSource _failedOver = new();
     private Task _renewal = Task.CompletedTask;
     private long? _renewedAt;
 
-    private ApiConnection(KubernetesPlace place, TimeProvider time)
+    // The number of answers that needed etcd, and the server that gave the last one.
+    private volatile int _consistentAnswers;
+    private IPEndPoint? _healthyServer;
+
+    /// <exception cref="KubernetesException">The configuration can't be used.</exception>
+    public ApiConnection(KubernetesPlace place, TimeProvider time, Func<double> jitter)
     {
         (_place, _time) = (place, time);
-        _budget = new RequestBudget(RequestsPerSecond, Burst, time);
+        _backoff = new RequestBackoff(time, jitter);
         _access = ApiAccess.Read(place, null, time);
     }
 
-    /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public static ApiConnection Open(KubernetesPlace place, TimeProvider time) => new(place, time);
+    /// <summary>Cancelled once another server has taken over. Watches must follow, because a server without etcd keeps them open and silent.</summary>
+    public CancellationToken FailedOver => _failedOver.Token;
 
-    /// <summary>Sends a request; a second time if it was surely not carried out, and the configuration now says something else.</summary>
-    /// <param name="path">From the server's root, with its query.</param>
-    /// <param name="body">Makes the body anew for each attempt.</param>
-    /// <param name="request">For messages.</param>
-    /// <param name="headersWithin">How long to wait until the server begins to answer.</param>
+    /// <summary>Sends a request. It is sent a second time if it was surely not carried out, and there are other credentials or another server now.</summary>
     /// <returns>A success; its body has not been read.</returns>
-    /// <exception cref="KubernetesException">The request was refused, or its outcome is unknown.</exception>
-    public async Task<HttpResponseMessage> SendAsync(HttpMethod method, string path, Func<HttpContent>? body, string request,
-        TimeSpan headersWithin, CancellationToken cancellationToken)
+    /// <exception cref="KubernetesException">The request was held back or refused, or its outcome is unknown.</exception>
+    public async Task<HttpResponseMessage> SendAsync(ApiCall call, CancellationToken cancellationToken)
     {
-        for (var attempt = 0; ; attempt++)
+        await Task.Delay(_backoff.Admit(call), _time, cancellationToken);
+        if (_access is { ExpiresAt: { } expiry } expiring && expiry <= _time.GetUtcNow())
+            await RenewAsync(expiring, needsCredentials: true, cancellationToken);
+        for (var isRepeat = false; ; isRepeat = true)
         {
-            await _budget.TakeAsync(cancellationToken);
-            var access = _access;
-            HttpResponseMessage answer;
+            var (access, began, answers) = (_access, _time.GetTimestamp(), _consistentAnswers);
             try
             {
-                answer = await SendOnceAsync(access, method, path, body, request, headersWithin, cancellationToken);
-            }
-            catch (KubernetesException e) when (attempt == 0)
-            {
-                if (await RenewAsync(access, isRefused: false, cancellationToken) && e.IsSurelyUndone)
-                    continue;
-                if (_unreadable is null)
-                    throw;
-                throw new KubernetesException(request, e.Fault, e.Reason + _unreadable, e.IsSurelyUndone, e.RetryAfter, e);
-            }
-            if (answer.IsSuccessStatusCode)
+                var answer = await SendOnceAsync(access, call, cancellationToken);
+                if (!answer.IsSuccessStatusCode)
+                {
+                    using (answer)
+                        throw await FailureAsync(answer, access, call.Method, call.Name, cancellationToken);
+                }
+                Succeeded(access, call);
                 return answer;
-            using (answer)
+            }
+            catch (KubernetesException e)
             {
-                if (answer.StatusCode != HttpStatusCode.Unauthorized || attempt > 0 || !await RenewAsync(access, isRefused: true, cancellationToken))
-                    throw await FailureAsync(answer, access, method, request, cancellationToken);
+                var needsCredentials = e.Fault == ApiFault.Unauthorized;
+                var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || answers == _consistentAnswers && SuggestsLostStorage(call, e.Fault);
+                if (mayRenew && !isRepeat && await RenewAsync(access, needsCredentials, cancellationToken) && e.IsSurelyUndone)
+                    continue;
+                var failure = mayRenew && _unreadable is { } more ? new(call.Name, e.Fault, e.Reason + more, e.IsSurelyUndone, e.RetryAfter, e) : e;
+                _backoff.Record(call, failure);
+                throw failure;
+            }
+            catch (OperationCanceledException) when (_time.GetElapsedTime(began) >= StallTimeout && answers == _consistentAnswers)
+            {
+                _backoff.Record(call, new KubernetesException(call.Name, ApiFault.Timeout, "the API server does not answer in time", isSurelyUndone: false));
+                _ = RenewAsync(access, needsCredentials: false, CancellationToken.None);
+                throw;
             }
         }
     }
 
     public void Dispose() => _access.Dispose();
 
-    private async Task<HttpResponseMessage> SendOnceAsync(ApiAccess access, HttpMethod method, string path, Func<HttpContent>? body,
-        string request, TimeSpan headersWithin, CancellationToken cancellationToken)
+    // A webhook fails a write with 500, and a cache that lags fails a read with 504. Another server would do the same.
+    private static bool SuggestsLostStorage(ApiCall call, ApiFault fault) =>
+        !call.IsCached && (fault is ApiFault.Timeout or ApiFault.Unavailable || fault == ApiFault.Internal && call.Method == HttpMethod.Get);
+
+    private void Succeeded(ApiAccess access, ApiCall call)
     {
-        var client = access.Client;
-        using var patience = new CancellationTokenSource(headersWithin, _time);
+        _backoff.Record(call, null);
+        CancellationTokenSource former;
+        lock (_gate)
+        {
+            if (call.IsCached || access != _access)
+                return;
+            _consistentAnswers++;
+            if (Equals(_healthyServer, access.Server))
+                return;
+            (former, _failedOver, _healthyServer) = (_failedOver, new CancellationTokenSource(), access.Server);
+        }
+        former.Cancel();
+    }
+
+    private async Task<HttpResponseMessage> SendOnceAsync(ApiAccess access, ApiCall call, CancellationToken cancellationToken)
+    {
+        var (client, method, request) = (access.Client, call.Method, call.Name);
+        using var patience = new CancellationTokenSource(KubernetesApi.Deadline, _time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-        using var message = new HttpRequestMessage(method, new Uri(client.BaseUri, path)) { Content = body?.Invoke() };
+        using var message = new HttpRequestMessage(method, access.UrlOf(call.Path)) { Content = call.Body?.Invoke() };
         message.Headers.Host = access.ServerName;
         message.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
         var hasLeft = false;
@@ -99,7 +128,7 @@ internal sealed class ApiConnection : IDisposable
         }
         catch (OperationCanceledException e) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {headersWithin.TotalSeconds:0} s",
+            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {KubernetesApi.Deadline.TotalSeconds:0} s",
                 !hasLeft || method == HttpMethod.Get, null, e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
@@ -115,7 +144,8 @@ internal sealed class ApiConnection : IDisposable
                 or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
             throw new KubernetesException(request, ApiFault.Unreachable, Reason(access, e), neverSent || method == HttpMethod.Get, null, e);
         }
-        catch (Exception e) when (!hasLeft && e is IOException or UnauthorizedAccessException or InvalidDataException or KubeConfigException)
+        catch (Exception e) when (!hasLeft && e is IOException or UnauthorizedAccessException or InvalidDataException
+            or FormatException or KubernetesClientException)
         {
             throw new KubernetesException(request, ApiFault.Unauthorized, $"the credentials can't be read: {e.Message}", true, null, e);
         }
@@ -130,7 +160,7 @@ internal sealed class ApiConnection : IDisposable
             ? $" Does {access.Source} have the authority of the server's certificate, and does that name this address?" : access.UnreachableAdvice);
     }
 
-    private async Task<KubernetesException> FailureAsync(
+    private static async Task<KubernetesException> FailureAsync(
         HttpResponseMessage answer, ApiAccess access, HttpMethod method, string request, CancellationToken cancellationToken)
     {
         ApiStatus status;
@@ -145,8 +175,6 @@ internal sealed class ApiConnection : IDisposable
         var retryAfter = answer.Headers.RetryAfter?.Delta
             ?? (status.Details?.RetryAfterSeconds is { } seconds and > 0 ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null);
         var code = answer.StatusCode;
-        if (retryAfter is { } rest && code is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable)
-            _budget.Rest(rest < MostRest ? rest : MostRest);
         var fault = status.FaultFor(code);
         var undone = (int)code < 500 && code != HttpStatusCode.RequestTimeout || method == HttpMethod.Get;
         var text = status switch
@@ -155,20 +183,20 @@ internal sealed class ApiConnection : IDisposable
             { Reason: null, Code: 0 } => $"HTTP {(int)code} {answer.ReasonPhrase}: {status.Message}",
             _ => status.Message,
         };
-        return new KubernetesException(request, fault, text + Advice(fault, access), undone, retryAfter);
+        return new KubernetesException(request, fault, text + Advice(fault, access), undone, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
     }
 
-    private string Advice(ApiFault fault, ApiAccess access) => fault switch
+    private static string Advice(ApiFault fault, ApiAccess access) => fault switch
     {
-        ApiFault.Unauthorized => $" (401; credentials: {access.Credentials}){_unreadable}",
+        ApiFault.Unauthorized => $" (401; credentials: {access.Credentials})",
         ApiFault.Forbidden => "; grant it in RBAC (docs/reference/rbac.md)",
         _ => "",
     };
 
     /// <summary>Reads the configuration again, and with it what has been renewed.</summary>
-    /// <param name="isRefused">The credentials are. They may come from a program, so they are fetched again even if no file has changed.</param>
+    /// <param name="needsCredentials">They may come from a plugin, so the configuration is reloaded even if no file has changed.</param>
     /// <returns>Whether there is another access now.</returns>
-    private async Task<bool> RenewAsync(ApiAccess former, bool isRefused, CancellationToken cancellationToken)
+    private async Task<bool> RenewAsync(ApiAccess former, bool needsCredentials, CancellationToken cancellationToken)
     {
         Task renewal;
         lock (_gate)
@@ -177,10 +205,10 @@ internal sealed class ApiConnection : IDisposable
                 return true;
             if (_renewal.IsCompleted)
             {
-                if (_renewedAt is { } last && _time.GetElapsedTime(last) < RenewAfter)
+                if (_renewedAt is { } last && _time.GetElapsedTime(last) < (needsCredentials ? RenewInterval : FailoverInterval))
                     return false;
                 _renewedAt = _time.GetTimestamp();
-                _renewal = ReadAgainAsync(former, isRefused);
+                _renewal = ReadAgainAsync(former, needsCredentials);
             }
             renewal = _renewal;
         }
@@ -188,7 +216,7 @@ internal sealed class ApiConnection : IDisposable
         return _access != former;
     }
 
-    private async Task ReadAgainAsync(ApiAccess former, bool isRefused)
+    private async Task ReadAgainAsync(ApiAccess former, bool needsCredentials)
     {
         // A program that gives credentials may take minutes, and whoever sends a request must not stand still meanwhile.
         await using var reader = new EventLoop("kubeconfig", _ => { });
@@ -199,7 +227,7 @@ internal sealed class ApiConnection : IDisposable
             try
             {
                 // Watches may still read by the former access, so it is not disposed of.
-                if (isRefused || former.IsOutdated)
+                if (needsCredentials || former.IsOutdated)
                     _access = ApiAccess.Read(_place, former.Server, _time);
                 else if (former.CanMove && await NextServerAsync(former.Server) is var next && !Equals(next, former.Server))
                     _access = ApiAccess.Read(_place, next, _time);

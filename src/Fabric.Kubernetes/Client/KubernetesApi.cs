@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Fabric.Messages;
 
 namespace Fabric.Kubernetes;
 
@@ -14,7 +15,7 @@ namespace Fabric.Kubernetes;
 /// </remarks>
 public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposable
 {
-    /// <summary>Each request ends within this time, watches excepted.</summary>
+    /// <summary>Each request ends within this time, except watches. Each retry of a page has its own.</summary>
     public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(10);
 
     // The server ends a watch after a number of seconds in this range, which is its own default. It is drawn for each watch, so that not all come back at once.
@@ -24,22 +25,37 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     /// <summary>API servers send a bookmark about every minute. A watch that is silent for this long is started again, in case it was forgotten.</summary>
     private static readonly TimeSpan WatchSilence = TimeSpan.FromMinutes(5);
 
+    private const double RequestsPerSecond = 20;
+    private const int Burst = 80;
+    private const int MaxPageRetries = 10;
+
+    /// <summary>For a page that is throttled without a Retry-After.</summary>
+    private static readonly Backoff PageBackoff = new(TimeSpan.FromSeconds(8));
+
+    private readonly SharedApiConnections _connections;
     private readonly ApiConnection _connection;
+    private readonly RequestBudget _budget;
+    private readonly WatchContinuity _continuity;
     private readonly TimeProvider _time;
     private readonly Func<double> _draw;
 
-    private KubernetesApi(ApiConnection connection, TimeProvider time, Func<double> draw) =>
-        (_connection, _time, _draw) = (connection, time, draw);
+    private KubernetesApi(KubernetesPlace place, TimeProvider time, Func<double> draw)
+    {
+        (_connections, _time, _draw) = (place.Connections ?? new(), time, draw);
+        _budget = new RequestBudget(RequestsPerSecond, Burst, time);
+        _continuity = new WatchContinuity(this);
+        _connection = _connections.Acquire(this, place, time, draw);
+    }
 
     /// <param name="draw">Returns a new number from 0 to 1 at each call. Null: the clock's last digits give the number.</param>
     /// <exception cref="KubernetesException">The configuration can't be used; the message says what is missing. Transient.</exception>
     public static KubernetesApi Open(KubernetesPlace place, TimeProvider time, Func<double>? draw = null) =>
-        new(ApiConnection.Open(place, time), time, draw ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
+        new(place, time, draw ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
 
     public Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(HttpMethod.Get, kind, kind.Path(ns, name), null, Read(kind), cancellationToken);
+        where T : class, IApiObject => CallAsync(new(HttpMethod.Get, kind.Path(ns, name)), kind, Read(kind), cancellationToken);
 
-    public Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom,
+    public async Task<ObjectPage<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom,
         string? resourceVersion, CancellationToken cancellationToken)
         where T : class, IApiObject
     {
@@ -48,7 +64,25 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             ("continue", continueFrom),
             ("resourceVersion", resourceVersion),
         ]);
-        return CallAsync(HttpMethod.Get, kind, path, null, async (stream, token) =>
+        var call = new ApiCall(HttpMethod.Get, path) { Query = query, IsCached = resourceVersion is not null };
+        for (var retry = 1; ; retry++)
+        {
+            try
+            {
+                var page = await CallAsync(call, kind, ReadPageAsync, cancellationToken);
+                if (page.Continue is null)
+                    _continuity.Confirm(kind, page.ResourceVersion);
+                return page;
+            }
+            // The caller would start again with the first page, and on a busy server a long list would never finish.
+            catch (KubernetesException e) when (continueFrom is not null && retry <= MaxPageRetries
+                && e is { Fault: ApiFault.TooManyRequests } or { IsTransient: true, RetryAfter: not null, IsHeldBack: false })
+            {
+                await Task.Delay(e.RetryAfter ?? PageBackoff.Delay(retry), _time, cancellationToken);
+            }
+        }
+
+        async Task<ObjectPage<T>> ReadPageAsync(Stream stream, CancellationToken token)
         {
             using var answer = await JsonDocument.ParseAsync(stream, default, token);
             var metadata = answer.RootElement.GetProperty("metadata");
@@ -56,17 +90,20 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
                 ? array.EnumerateArray().Select(item => item.Deserialize(kind.Json)!).ToImmutableArray()
                 : [];
             var next = metadata.TryGetProperty("continue", out var more) ? more.GetString() : null;
-            return new ObjectPage<T>(items, metadata.GetProperty("resourceVersion").GetString()!, string.IsNullOrEmpty(next) ? null : next);
-        }, cancellationToken);
+            return new ObjectPage<T>(items, metadata.GetProperty("resourceVersion").GetString()!, string.IsNullOrEmpty(next) ? null : next)
+            {
+                Remaining = metadata.TryGetProperty("remainingItemCount", out var count) && count.TryGetInt64(out var remaining) ? remaining : null,
+            };
+        }
     }
 
     public Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(HttpMethod.Post, kind, kind.Path(made.Metadata.Namespace), Body(kind, made), Read(kind),
+        where T : class, IApiObject => CallAsync(new(HttpMethod.Post, kind.Path(made.Metadata.Namespace), Body(kind, made)), kind, Read(kind),
             cancellationToken);
 
     public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T changed, string? subresource, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(HttpMethod.Put, kind,
-            kind.Path(changed.Metadata.Namespace, changed.Metadata.Name, subresource), Body(kind, changed), Read(kind), cancellationToken);
+        where T : class, IApiObject => CallAsync(new(HttpMethod.Put,
+            kind.Path(changed.Metadata.Namespace, changed.Metadata.Name, subresource), Body(kind, changed)), kind, Read(kind), cancellationToken);
 
     public Task<T> PatchAsync<T>(ResourceKind<T> kind, string? ns, string name, ApiPatch patch, string? subresource,
         CancellationToken cancellationToken)
@@ -75,7 +112,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         var path = kind.Path(ns, name, subresource);
         if (patch is ApiPatch.Apply apply)
             path += $"?fieldManager={Uri.EscapeDataString(apply.FieldManager)}&force={(apply.Force ? "true" : "false")}";
-        return CallAsync(HttpMethod.Patch, kind, path, Content(patch.Body, patch.ContentType), Read(kind), cancellationToken);
+        return CallAsync(new(HttpMethod.Patch, path, Content(patch.Body, patch.ContentType)), kind, Read(kind), cancellationToken);
     }
 
     public async Task<bool> DeleteAsync<T>(ResourceKind<T> kind, string? ns, string name, DeletePreconditions? preconditions,
@@ -87,7 +124,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             "application/json");
         try
         {
-            return await CallAsync(HttpMethod.Delete, kind, kind.Path(ns, name), body, (_, _) => Task.FromResult(true), cancellationToken);
+            return await CallAsync(new(HttpMethod.Delete, kind.Path(ns, name), body), kind, (_, _) => Task.FromResult(true), cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
@@ -99,6 +136,9 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
+        await _continuity.CheckAsync(kind, query, resourceVersion, cancellationToken);
+        await _budget.TakeAsync(cancellationToken);
+        var (began, last) = (_time.GetTimestamp(), resourceVersion);
         var seconds = ShortestWatch + (int)(_draw() * (LongestWatch - ShortestWatch));
         var path = Address(kind, query, [
             ("watch", "true"), ("allowWatchBookmarks", "true"), ("resourceVersion", resourceVersion),
@@ -106,19 +146,19 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         ]);
         var request = $"WATCH {kind}";
         // Keep-alive finds a server whose machine is gone much sooner.
-        using var patience = new CancellationTokenSource();
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_connection.FailedOver);
         await using var silence = _time.CreateTimer(_ => patience.Cancel(), null, WatchSilence, Timeout.InfiniteTimeSpan);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
-        using var answer = await _connection.SendAsync(HttpMethod.Get, path, null, request, Deadline, cancellationToken);
+        using var answer = await _connection.SendAsync(new(HttpMethod.Get, path) { Name = request, Query = query, IsCached = true }, cancellationToken);
         accepted?.Invoke();
-        await using var lines = LineReader.Read(await answer.Content.ReadAsStreamAsync(both.Token), both.Token).GetAsyncEnumerator(both.Token);
+        await using var lines = LineReader.Read(await answer.Content.ReadAsStreamAsync(cancellationToken), both.Token).GetAsyncEnumerator(both.Token);
         while (true)
         {
             WatchEvent<T> e;
             try
             {
                 if (!await lines.MoveNextAsync())
-                    yield break;
+                    break;
                 silence.Change(WatchSilence, Timeout.InfiniteTimeSpan);
                 e = JsonSerializer.Deserialize(lines.Current, KubernetesJson.Default.WatchLine)!.Read(kind, request);
             }
@@ -130,11 +170,15 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 throw new KubernetesException(request, ApiFault.Unreachable, $"the watch broke off: {x.Message}", isSurelyUndone: true, null, x);
             }
+            last = e.Version ?? last;
             yield return e;
         }
+        // A watch that ended on schedule was not interrupted.
+        if (Math.Abs(_time.GetElapsedTime(began).TotalSeconds - seconds) < 2)
+            _continuity.Confirm(kind, last);
     }
 
-    public void Dispose() => _connection.Dispose();
+    public void Dispose() => _connections.Release(this, _connection);
 
     public ValueTask DisposeAsync()
     {
@@ -142,15 +186,16 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         return ValueTask.CompletedTask;
     }
 
-    private async Task<TAnswer> CallAsync<TAnswer>(HttpMethod method, ResourceKind kind, string path, Func<HttpContent>? body,
+    private async Task<TAnswer> CallAsync<TAnswer>(ApiCall call, ResourceKind kind,
         Func<Stream, CancellationToken, Task<TAnswer>> read, CancellationToken cancellationToken)
     {
-        var request = $"{method} {path.Split('?')[0]}";
+        var (method, request) = (call.Method, call.Name);
         using var patience = new CancellationTokenSource(Deadline, _time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         try
         {
-            using var answer = await _connection.SendAsync(method, path, body, request, Deadline, both.Token);
+            await _budget.TakeAsync(both.Token);
+            using var answer = await _connection.SendAsync(call, both.Token);
             return await read(await answer.Content.ReadAsStreamAsync(both.Token), both.Token);
         }
         catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

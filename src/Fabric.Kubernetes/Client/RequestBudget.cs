@@ -1,6 +1,6 @@
 namespace Fabric.Kubernetes;
 
-/// <summary>A token bucket. It lets requests through at a steady rate with bursts, and none while the server has asked for a pause.</summary>
+/// <summary>A token bucket. It lets requests through at a steady rate with bursts.</summary>
 /// <remarks>May be used from any thread.</remarks>
 /// <param name="perSecond">How many requests are let through each second in the long run.</param>
 /// <param name="burst">How many at once after a silence.</param>
@@ -24,13 +24,6 @@ internal sealed class RequestBudget(double perSecond, int burst, TimeProvider ti
         }
         if (wait > TimeSpan.Zero)
             await Task.Delay(wait, time, cancellationToken);
-    }
-
-    /// <summary>Lets no request through before this time has passed.</summary>
-    public void Rest(TimeSpan duration)
-    {
-        lock (_gate)
-            _full = Math.Max(_full, Now() + duration.TotalSeconds + burst / perSecond);
     }
 
     private double Now() => time.GetElapsedTime(_began).TotalSeconds;

@@ -44,7 +44,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
     private async Task RunOnceAsync(CancellationToken cancellationToken)
     {
         using var directory = OpenStateDirectory();
-        using var api = options.Kubernetes is { } place ? OpenApi(place) : null;
+        using var api = options.Kubernetes is { } place ? StartOptions.OpenApi(place, isOfStore: $"{place}" == $"{options.ClusterStore}", time) : null;
         await using var loop = new EventLoop("fabric", e => log.Error("unexpected failure on the event loop", e));
         var (journal, replaced) = JournalFile.Open(directory.JournalPath, directory.Incarnation, time, log);
         var damage = await RunWithAsync(journal, replaced);
@@ -181,19 +181,6 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException)
         {
             throw new AgentException($"--state-dir {options.StateDir}: {e.Message}", e);
-        }
-    }
-
-    /// <summary>Reads the configuration. It does not contact the server.</summary>
-    private KubernetesApi OpenApi(KubernetesPlace place)
-    {
-        try
-        {
-            return KubernetesApi.Open(place, time, Random.Shared.NextDouble);
-        }
-        catch (KubernetesException e)
-        {
-            throw new AgentException($"--kubernetes {place}: {e.Message}", e);
         }
     }
 

@@ -16,8 +16,10 @@ internal static class StartOptions
         RawOptions raw, ICollection<string> errors, string hostName, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
     {
         var steps = InstalledFeatures.Of<IStartStep>();
+        var connections = new SharedApiConnections();
         var detects = DetectedOptions.WantedBy(raw).Any();
-        using var api = (detects || steps.Any(step => step.UsesApi(raw))) && NodeOptionsCheck.KubernetesOf(raw) is { } place ? Open(Locate(place), time) : null;
+        using var api = (detects || steps.Any(step => step.UsesApi(raw))) && NodeOptionsCheck.KubernetesOf(raw) is { } place
+            ? OpenApi(Locate(place), isOfStore: raw.Text("kubernetes") == "auto", time) : null;
         var fault = detects && api is not null ? await new DetectedOptions(raw, report).ApplyAsync(api, time, cancellationToken) : null;
         if (DetectedOptions.WantedBy(raw).ToList() is { Count: > 0 } undetected)
         {
@@ -40,10 +42,12 @@ internal static class StartOptions
                 ? new ClusterStoreUri.Kubernetes(Locate(store.Place)) : options.ClusterStore,
         };
 
-        KubernetesPlace Locate(KubernetesPlace given) => IStartStep.Locate(given, raw, time);
+        KubernetesPlace Locate(KubernetesPlace given) => IStartStep.Locate(given, raw, time) with { Connections = connections };
     }
 
-    private static KubernetesApi Open(KubernetesPlace place, TimeProvider time)
+    /// <summary>Reads the configuration. It does not contact the server.</summary>
+    /// <param name="isOfStore">Whether --cluster-store gave the place; for the error message.</param>
+    public static KubernetesApi OpenApi(KubernetesPlace place, bool isOfStore, TimeProvider time)
     {
         try
         {
@@ -51,7 +55,8 @@ internal static class StartOptions
         }
         catch (KubernetesException e)
         {
-            throw new AgentException($"--kubernetes {place}: {e.Message}", e);
+            var option = isOfStore ? $"--cluster-store {place}" : $"--kubernetes {place.Kubeconfig ?? "in-cluster"}";
+            throw new AgentException($"{option}: {e.Message}", e);
         }
     }
 }

@@ -26,9 +26,4 @@
   <assembly fullname="Google.Protobuf">
     <type fullname="Google.Protobuf.IMessage" />
   </assembly>
-
-  <!-- A kubeconfig, and the answer of its credential plugin. -->
-  <assembly fullname="KubernetesClient">
-    <type fullname="k8s.KubeConfigModels.*" />
-  </assembly>
 </linker>

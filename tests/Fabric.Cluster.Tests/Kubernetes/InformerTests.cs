@@ -65,6 +65,7 @@ public sealed class InformerTests
         using var server = new ScriptedServer(
             Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[{"metadata":{"name":"a"}}]}"""),
             Answer("403 Forbidden", """{"kind":"Status","code":403,"reason":"Forbidden","message":"not yet"}"""),
+            VersionCheck,
             Answer("200 OK", ""),
             null);
         using var api = server.Open();
@@ -91,6 +92,7 @@ public sealed class InformerTests
         [
             Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[]}"""),
             .. Enumerable.Repeat(Answer("429 Too Many Requests", Status), throttles),
+            VersionCheck,
             Answer("200 OK", """{"type":"ADDED","object":{"metadata":{"name":"a","resourceVersion":"6"}}}""" + "\n"),
             null,
         ]);
@@ -109,17 +111,20 @@ public sealed class InformerTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     }
 
-    [Fact]
-    public async Task What_may_be_old_comes_from_the_cache_until_that_is_behind_what_was_seen()
+    [Theory]
+    [InlineData(999, false, "limit=1 limit=500")]
+    [InlineData(1000, false, "limit=1 resourceVersion=5")]
+    [InlineData(1000, true, "limit=1 resourceVersion=5 limit=500")]
+    public async Task Many_objects_come_from_the_cache_unless_it_is_behind_etcd(int remaining, bool isBehind, string expectedQueries)
     {
         const string Status = """{"kind":"Status","code":504,"reason":"Timeout","message":"Too large resource version: 5, current: 3"}""";
         using var server = new ScriptedServer(
-            Answer("200 OK", """{"metadata":{"resourceVersion":"5"},"items":[{"metadata":{"name":"a"}}]}"""),
-            Answer("200 OK", ""),
-            Answer("200 OK", """{"type":"ERROR","object":{"code":410,"reason":"Expired","message":"too old"}}""" + "\n"),
-            Answer("504 Gateway Timeout", Status),
-            Answer("200 OK", """{"metadata":{"resourceVersion":"3"},"items":[{"metadata":{"name":"b"}}]}"""),
-            null);
+        [
+            Answer("200 OK", $$"""{"metadata":{"resourceVersion":"5","continue":"n","remainingItemCount":{{remaining}} },"items":[{"metadata":{} }]}"""),
+            .. Enumerable.Repeat(Answer("504 Gateway Timeout", Status, "Retry-After: 0\r\n"), isBehind ? 1 : 0),
+            Answer("200 OK", """{"metadata":{"resourceVersion":"6"},"items":[{"metadata":{"name":"b"}}]}"""),
+            null,
+        ]);
         using var api = server.Open();
         var informer = new Informer<NodeObject, string>(
             api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, _ => { })
@@ -133,7 +138,7 @@ public sealed class InformerTests
                 break;
             await informer.Changed.WaitAsync(seen, stop.Token);
         }
-        Assert.Equal(["/api/v1/nodes?limit=500&resourceVersion=0", "/api/v1/nodes?resourceVersion=5", "/api/v1/nodes?limit=500"],
+        Assert.Equal(expectedQueries.Split(' ').Select(query => $"/api/v1/nodes?{query}"),
             server.Requests.Select(r => r.Split(' ')[1]).Where(r => !r.Contains("watch=", StringComparison.Ordinal)));
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);

@@ -63,6 +63,16 @@ public sealed class KubernetesAccessTests
         }
     }
 
+    [SkippableTheory]
+    [InlineData("system:masters", null)]
+    [InlineData("guests", ApiFault.Forbidden)]
+    public async Task Every_request_has_the_rights_of_each_impersonated_group(string group, ApiFault? expected)
+    {
+        using var api = Open("as", $$"""{"token": "{{LabKubernetes.AdminToken}}", "as": "jo", "as-groups": ["staff", "{{group}}"]}""");
+        for (var i = 0; i < 3; i++)
+            Assert.Equal(expected, (await TryAsync(api))?.Fault);
+    }
+
     private static LabKubernetes Server()
     {
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing);

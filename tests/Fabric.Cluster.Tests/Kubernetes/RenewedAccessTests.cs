@@ -132,6 +132,34 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         await AskAsync(api);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Requests_and_watches_leave_a_server_that_has_lost_etcd(bool hangs)
+    {
+        await using var other = await StartAsync(0);
+        await WriteAsync(authorities: $"{_server.Certificates.AuthorityPem}\n{other.Certificates.AuthorityPem}");
+        using var api = OpenWith(other);
+        using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        var accepted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var watch = api.WatchAsync(PodObject.Resource, ObjectQuery.All, "1", accepted.SetResult, stop.Token).CountAsync(stop.Token).AsTask();
+        await accepted.Task.WaitAsync(stop.Token);
+        _server.Faults.FailNext(100, 504);
+        if (hangs)
+        {
+            _server.Faults.DelayRequests(aborted =>
+            {
+                _time.Advance(Fabric.Kubernetes.KubernetesApi.Deadline);
+                return Task.Delay(Timeout.Infinite, aborted);
+            });
+        }
+
+        while (await Record.ExceptionAsync(() => AskAsync(api).WaitAsync(stop.Token)) is KubernetesException { Fault: ApiFault.Timeout })
+            stop.Token.ThrowIfCancellationRequested();
+
+        Assert.Equal(0, await watch);
+    }
+
     [Fact]
     public async Task Without_TLS_only_the_configured_server_is_asked()
     {

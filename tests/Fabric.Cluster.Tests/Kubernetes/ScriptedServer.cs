@@ -23,6 +23,11 @@ internal sealed class ScriptedServer : IDisposable
     /// <summary>The requests' heads, in order.</summary>
     internal ConcurrentQueue<string> Requests { get; } = [];
 
+    /// <summary>The answer to the read with which the client checks a version before it resumes a watch.</summary>
+    internal static string VersionCheck { get; } = Answer("200 OK", """{"metadata":{"resourceVersion":"100"},"items":[]}""");
+
+    internal string Url => $"http://{_listener.LocalEndpoint}";
+
     internal string TokenFile => Path.Combine(_folder, "token");
 
     /// <summary>Called with each request's number before it is answered.</summary>
@@ -38,7 +43,7 @@ internal sealed class ScriptedServer : IDisposable
             apiVersion: v1
             kind: Config
             current-context: c
-            clusters: [{name: c, cluster: {server: "http://127.0.0.1:{{((IPEndPoint)_listener.LocalEndpoint).Port}}"} }]
+            clusters: [{name: c, cluster: {server: "{{Url}}"} }]
             contexts: [{name: c, context: {cluster: c, user: u} }]
             users: [{name: u, user: {tokenFile: token} }]
 

@@ -92,7 +92,7 @@ public sealed class WireFaultTests
     [Fact]
     public async Task A_watch_gives_its_events_and_an_ERROR_ends_it_as_expired()
     {
-        using var server = new ScriptedServer("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+        using var server = new ScriptedServer(VersionCheck, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
             + $$"""{"type":"ADDED","object":{{Node}}}""" + "\n"
             + """{"object":{"kind":"Node","metadata":{"resourceVersion":"9"}},"type":"BOOKMARK"}""" + "\n"
             + """{"type":"ERROR","object":{"kind":"Status","code":410,"reason":"Expired","message":"too old"}}""" + "\n");
@@ -112,7 +112,7 @@ public sealed class WireFaultTests
     [Fact]
     public async Task A_watch_cut_in_the_middle_of_an_event_is_a_failure()
     {
-        using var server = new ScriptedServer("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + """{"type":"ADDED","obj""");
+        using var server = new ScriptedServer(VersionCheck, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + """{"type":"ADDED","obj""");
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(async () =>
         {

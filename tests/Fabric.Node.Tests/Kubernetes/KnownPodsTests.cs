@@ -24,10 +24,17 @@ public sealed class KnownPodsTests
                 return Task.CompletedTask;
             },
         };
+        for (var i = 0; i <= 1000; i++)
+        {
+            api.State.LoadText($$"""
+                {apiVersion: v1, kind: Pod, metadata: {name: p{{i}} }, spec: {nodeName: node-b, containers: [{name: c, image: none}]} }
+                """);
+        }
         using var ending = new CancellationTokenSource();
         var running = new KnownPods(api, new NodeName("node-a"), time, new AgentLog(NullLogger<AgentLog>.Instance), () => 0).RunAsync(ending.Token);
         await Task.Delay(TimeSpan.FromSeconds(1), time);
-        Assert.Equal(["0"], lists);
+        // One pod from etcd, for the current version; then this node's pods from the cache.
+        Assert.Equal([null, $"{api.State.Revision}"], lists);
         ending.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     });

@@ -1,0 +1,29 @@
+namespace Fabric.Kubernetes;
+
+/// <summary>Lets the clients of one process share credentials, the choice of server and the backoff. Each keeps its own rate limit.</summary>
+/// <remarks>Thread-safe. A connection is closed with its last client.</remarks>
+public sealed class SharedApiConnections
+{
+    private readonly Lock _gate = new();
+    private readonly List<(KubernetesApi Client, KubernetesPlace Place, ApiConnection Connection)> _users = [];
+
+    internal ApiConnection Acquire(KubernetesApi client, KubernetesPlace place, TimeProvider time, Func<double> jitter)
+    {
+        lock (_gate)
+        {
+            var connection = _users.Find(user => (user.Place.Kubeconfig, user.Place.Context) == (place.Kubeconfig, place.Context)).Connection
+                ?? new ApiConnection(place, time, jitter);
+            _users.Add((client, place, connection));
+            return connection;
+        }
+    }
+
+    internal void Release(KubernetesApi client, ApiConnection connection)
+    {
+        lock (_gate)
+        {
+            if (_users.RemoveAll(user => user.Client == client) > 0 && !_users.Exists(user => user.Connection == connection))
+                connection.Dispose();
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Globalization;
+
+namespace Fabric.Kubernetes;
+
+/// <summary>Decides whether a watch may resume from a resource version, or its caller must list again.</summary>
+/// <remarks>
+/// After a restore of etcd, the API server accepts a watch from a version of the lost history, and skips all changes up to it. A lower current version
+/// proves a restore. A higher one does not rule it out, because new writes may have passed the old version. But every restore is an outage, so a
+/// version expires too if it can't be checked. Thread-safe.
+/// </remarks>
+internal sealed class WatchContinuity(IKubernetesReader api)
+{
+    private const string ByName = "metadata.name=";
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, string> _current = [];
+
+    /// <summary>Spares the kind's next watch the check, because the server has just confirmed this version.</summary>
+    public void Confirm(ResourceKind kind, string version)
+    {
+        lock (_gate)
+            _current[kind.ToString()] = version;
+    }
+
+    /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: list again.</exception>
+    public async Task CheckAsync<T>(ResourceKind<T> kind, ObjectQuery query, string version, CancellationToken cancellationToken)
+        where T : class, IApiObject
+    {
+        if (TakeConfirmed(kind) == version)
+            return;
+        // A list by name reads one key of etcd, which need not exist. The watch's own namespace and name keep it within the caller's permissions.
+        var single = new ObjectQuery(kind.IsNamespaced ? query.Namespace ?? "default" : null,
+            FieldSelector: query.FieldSelector?.StartsWith(ByName, StringComparison.Ordinal) == true ? query.FieldSelector : $"{ByName}fabric-version-check");
+        string current;
+        try
+        {
+            current = (await api.ListAsync(kind, single, limit: 1, continueFrom: null, resourceVersion: null, cancellationToken)).ResourceVersion;
+            TakeConfirmed(kind);
+        }
+        catch (KubernetesException e) when (e.IsTransient && e.Fault != ApiFault.TooManyRequests)
+        {
+            throw new KubernetesException($"WATCH {kind}", ApiFault.Expired, e.Reason, isSurelyUndone: true, null, e);
+        }
+        if (Number(current) < Number(version))
+        {
+            throw new KubernetesException($"WATCH {kind}", ApiFault.Expired,
+                $"the resource version went back from {version} to {current}, as after a restore of etcd", isSurelyUndone: true);
+        }
+    }
+
+    private static long? Number(string version) => long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private string? TakeConfirmed(ResourceKind kind)
+    {
+        lock (_gate)
+            return _current.Remove(kind.ToString(), out var version) ? version : null;
+    }
+}

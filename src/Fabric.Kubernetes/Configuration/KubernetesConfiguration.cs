@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using k8s;
+using k8s.Exceptions;
+
+namespace Fabric.Kubernetes;
+
+/// <summary>The server's address, its CA and the credentials, from a kubeconfig or the pod's service account.</summary>
+/// <param name="Client">The settings that the package KubernetesClient applies.</param>
+internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Client)
+{
+    /// <summary>Where the kubelet puts a pod's service account.</summary>
+    private const string ServiceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+    private static readonly string[] FilesInPod =
+        [Path.Combine(ServiceAccount, "ca.crt"), Path.Combine(ApiServerAddress.Folder, "host"), Path.Combine(ApiServerAddress.Folder, "port")];
+
+    /// <summary>The client certificate. The package would send it without its chain.</summary>
+    public SslStreamCertificateContext? Certificate { get; init; }
+
+    /// <summary>When a plugin's credentials expire.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    public string? ProxyUrl { get; init; }
+
+    /// <summary>Headers for every request. A name may repeat.</summary>
+    public ImmutableArray<(string Name, string Value)> Headers { get; init; } = [];
+
+    /// <exception cref="KubernetesException">The configuration is missing or invalid.</exception>
+    public static KubernetesConfiguration Read(KubernetesPlace place, TimeProvider time)
+    {
+        try
+        {
+            return place.Kubeconfig is { } file ? new KubeconfigContext(file, place.Context).Resolve(time) : new(InCluster(ServiceAccount, time));
+        }
+        catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException
+            or ArgumentException)
+        {
+            throw Unusable(place, e);
+        }
+    }
+
+    /// <summary>Changes whenever one of the files does that the configuration consists of.</summary>
+    /// <exception cref="KubernetesException">It can't be read.</exception>
+    public static string Digest(KubernetesPlace place)
+    {
+        try
+        {
+            using var all = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            foreach (var file in place.Kubeconfig is { } kubeconfig ? [kubeconfig, .. new KubeconfigContext(kubeconfig, place.Context).Files] : FilesInPod)
+                all.AppendData(SHA256.HashData(File.Exists(file) ? File.ReadAllBytes(file) : []));
+            return Convert.ToHexString(all.GetHashAndReset());
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            throw Unusable(place, e);
+        }
+    }
+
+    private static KubernetesException Unusable(KubernetesPlace place, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
+        $"{place.Kubeconfig ?? ServiceAccount} gives no access to it: {e.Message}", isSurelyUndone: true, null, e);
+
+    private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)
+    {
+        if (ApiServerAddress.Read() is not { } address)
+        {
+            throw new FileNotFoundException(
+                "no kubeconfig was named, and KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set, as they are in a pod");
+        }
+        var token = Path.Combine(folder, "token");
+        if (!File.Exists(token))
+            throw new FileNotFoundException("it holds no token: does the pod have automountServiceAccountToken: false?");
+        var authorities = new X509Certificate2Collection();
+        authorities.ImportFromPemFile(Path.Combine(folder, "ca.crt"));
+        var ns = Path.Combine(folder, "namespace");
+        return new KubernetesClientConfiguration
+        {
+            Host = address.Url,
+            SslCaCerts = authorities,
+            TokenProvider = new TokenFile(token, time),
+            Namespace = File.Exists(ns) ? File.ReadAllText(ns).Trim() : null,
+        };
+    }
+}
