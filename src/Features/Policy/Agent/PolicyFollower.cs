@@ -215,7 +215,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             _own.Look(_fold.State);
             LookAtNodes();
             // With unknown labels, it would look as if no policy selected the pod.
-            if (!_admission.IsKnown && _objects.HaveSynced && _known.All is not null && !_own.Unknown.Any())
+            if (!_admission.IsKnown && _objects.HaveSynced(_journal.State) && _known.All is not null && !_own.Unknown.Any())
             {
                 _admission.Know();
                 _next = _policies.All("the cluster's policies have been read", _time.GetTimestamp());

@@ -61,10 +61,17 @@ internal sealed class PolicyObjects
     public IEnumerable<KeyValuePair<string, ImmutableSortedDictionary<string, string>>> Namespaces =>
         _namespaces.Objects.Select(n => KeyValuePair.Create(n.Key.Name, n.Value.Labels));
 
-    /// <summary>Whether every kind that the agent is permitted to read has been read once.</summary>
-    public bool HaveSynced => _policies.HasSynced && _namespaces.HasSynced
-        && (_clusterPolicies.HasSynced || IsForbidden(_clusterPolicies.Fault)) && (_multiPolicies.HasSynced || IsForbidden(_multiPolicies.Fault))
-        && (_multiPolicies.Objects.IsEmpty || _attachments.HasSynced || IsForbidden(_attachments.Fault));
+    /// <summary>Whether every kind has been read once. An optional kind may be forbidden, unless policies of it are in effect and would be dropped.</summary>
+    public bool HaveSynced(PolicyState enforced)
+    {
+        var (cluster, multi) = (ClusterNetworkPolicyObject.Resource, MultiNetworkPolicyObject.Resource);
+        return _policies.HasSynced && _namespaces.HasSynced
+            && (_clusterPolicies.HasSynced || MaySkip(_clusterPolicies.Fault, cluster)) && (_multiPolicies.HasSynced || MaySkip(_multiPolicies.Fault, multi))
+            && (_multiPolicies.Objects.IsEmpty || _attachments.HasSynced || MaySkip(_attachments.Fault, multi));
+
+        bool MaySkip(KubernetesException? fault, ResourceKind kind) => IsForbidden(fault) && !enforced.Rules.Values.Select(rule => rule.Policy)
+            .Concat(enforced.Pods.Values.SelectMany(pod => (pod.IngressPolicies ?? []).Concat(pod.EgressPolicies ?? []))).Any(p => p.Kind == kind.Kind);
+    }
 
     /// <summary>Whether the agent lacks permission to read policies, as with the RBAC roles of a release without policy support.</summary>
     public bool AreForbidden => !_policies.HasSynced && IsForbidden(_policies.Fault) || !_namespaces.HasSynced && IsForbidden(_namespaces.Fault);

@@ -104,6 +104,24 @@ public sealed class PolicyFaultsTests
         Assert.Empty(node.Api.Lines);
     });
 
+    [Theory]
+    [InlineData(ApiFault.Forbidden)]
+    [InlineData(ApiFault.NotFound)]
+    [InlineData(ApiFault.Timeout)]
+    public void A_restarted_agent_keeps_the_policies_of_a_kind_that_it_cannot_read(ApiFault fault) => PolicyNode.Run(async node =>
+    {
+        node.PutPod("db-0", "app: db");
+        node.Apply(Definitions);
+        node.Apply(Cluster("Deny"));
+        await node.UntilAsync(s => s.Rules.Count == 1);
+        node.Api.Api.Before = (request, _) => request.Kind.Plural == "clusternetworkpolicies"
+            ? throw new KubernetesException($"{request}", fault, "failed on demand", isSurelyUndone: true) : Task.CompletedTask;
+        await node.RestartAsync();
+        await node.SettleAsync();
+        Assert.Single(node.State.Rules);
+        Assert.Contains(node.Follower.Read().Conditions, c => c.StartsWith("policies are as last read", StringComparison.Ordinal));
+    });
+
     [Fact]
     public void An_agent_that_may_not_read_policies_attaches_pods_as_before_and_says_so() => PolicyNode.Run(async node =>
     {
