@@ -31,6 +31,7 @@ for template in daemonset ovs; do render overlays/ovs-in-pod "$template.yaml" --
 for template in configmap ovs; do render overlays/kind "$template.yaml" --values values/kind.yaml; done
 render . uninstall.yaml --set uninstall.enabled=true
 render . admission-policy.yaml --set admissionPolicy.enabled=true
+render . flow-control.yaml --set flowControl.enabled=true
 render . ovn4nfv.yaml --set crds.ovn4nfv=true
 
 for overlay in overlays/*/; do
