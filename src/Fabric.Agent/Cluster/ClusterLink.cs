@@ -133,6 +133,7 @@ public sealed class ClusterLink(
     private ReplicaSettings ReplicaSettings() =>
         new(new NodeRef(node.Options.NodeName, node.NodeUid), incarnation, node.Options.ClusterStore.ToString(), node.Streams.Catalog, log.Warn)
         {
+            Rebuilt = () => _part?.RenewLease(),
             ReportLoss = loss => _contact.Report("rebuild", loss),
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };

@@ -66,6 +66,9 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         _lease?.Publish(interfaces);
     }
 
+    /// <summary>Renews the lease at once, because the store may have lost it.</summary>
+    public void RenewLease() => _lease?.RenewNow();
+
     /// <summary>Called while this node is a cluster member.</summary>
     /// <param name="objectUid">The uid of the Node object that the membership is based on; null outside Kubernetes.</param>
     public void Belongs(string? objectUid) => _knownObjectUid = objectUid;

@@ -36,12 +36,15 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 
     internal StoreIdentityReader Identity { get; } = new(store, settings, lifetime);
 
+    internal UnfollowedMeshes UnfollowedMeshes { get; } = new(store, settings, time);
+
     /// <summary>Why this node must not append now; null if it may.</summary>
-    internal string? WritePause => Loss
-        ?? (_rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
+    internal string? WritePause => Loss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
 
     /// <summary>The number of nodes that try doubles each second. The first one also waits, because a deletion may still be under way.</summary>
     internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + (Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0)));
+
+    private bool IsSettling => _rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime;
 
     private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
 
@@ -63,6 +66,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
                     replica.SuspectMissingParts();
                 replica.RequestAudit();
             }
+
+            await UnfollowedMeshes.AuditAsync(stream => Find(stream) is { HasState: true }, cancellationToken);
         }
     }
 
@@ -87,6 +92,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         Rebuilds = Rebuilds.SetItem(stream, rebuilt);
         if (time.GetUtcNow() - rebuilt.At >= RecentTime)
             return;
+        if (!IsSettling)
+            settings.Rebuilt();
         _rebuiltAt = time.GetTimestamp();
         settings.Warn($"{stream}: {rebuilt.Describe()}");
     }
@@ -97,6 +104,9 @@ public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Loca
 {
     /// <summary>Receives <see cref="ClusterReplicas.Loss"/> after each check.</summary>
     public Action<string?> ReportLoss { get; init; } = _ => { };
+
+    /// <summary>Called once for streams that have just been rebuilt together.</summary>
+    public Action Rebuilt { get; init; } = () => { };
 
     /// <summary>Identifies the Kubernetes cluster; null outside Kubernetes. Fails with <see cref="JournalException"/>.</summary>
     public Func<CancellationToken, Task<string?>> ReadKubernetesClusterAsync { get; init; } = _ => Task.FromResult<string?>(null);

@@ -15,6 +15,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
         // Decisions depend on several streams, so the loss of one pauses all. An unknown outcome would make the caller repeat the same decision.
         if (replicas.WritePause is { } reason)
             throw new JournalException($"append to {append.Stream}", reason, isTransient: true);
+        replicas.UnfollowedMeshes.NoteUse(append.Stream);
         var outcome = await _store.AppendAsync(append, cancellationToken);
         if (outcome is AppendOutcome.Appended)
             replicas.Find(append.Stream)?.Saw(StreamPosition.Of(append.Events[^1]));
@@ -29,6 +30,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
 
     public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
+        replicas.UnfollowedMeshes.NoteUse(stream);
         var snapshot = await _store.ReadSnapshotAsync(stream, cancellationToken);
         replicas.Saw(stream, RebuiltSnapshot.EventOf(snapshot));
         return snapshot;

@@ -5,11 +5,21 @@ namespace Fabric.Cluster;
 /// <summary>Finds deleted segments, commits and snapshots. No watch reports them, and only an agent that starts would miss them.</summary>
 internal static class StreamAudit
 {
-    /// <exception cref="JournalException">The store is unavailable, or has itself noticed that a part is missing.</exception>
+    /// <exception cref="JournalException">The store is unavailable.</exception>
     public static async Task<bool> HasGapAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
     {
-        if (head.LastSequenceNr == 0)
-            return false;
+        try
+        {
+            return head.LastSequenceNr > 0 && await EndsEarlyAsync(store, head, cancellationToken);
+        }
+        catch (JournalException e) when (e.IsIncomplete)
+        {
+            return true;
+        }
+    }
+
+    private static async Task<bool> EndsEarlyAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
+    {
         var reached = head.SnapshotSequenceNr == 0 ? 0 : (await store.ReadSnapshotAsync(head.Stream, cancellationToken))?.SequenceNr ?? 0;
         await foreach (var e in store.ReadAsync(head.Stream, 1, cancellationToken))
         {

@@ -36,6 +36,8 @@ public sealed class StreamReplica<TState> : IStreamReplica
     /// <summary>The last known state, even from before the agent's start.</summary>
     public TState? State => _checkpoint.Current?.State;
 
+    bool IStreamReplica.HasState => State is not null;
+
     public RebuildCause? Loss { get; private set; }
 
     /// <summary>Whether the node's journal has a later event than the checkpoint, as after a crash or an upgrade.</summary>
@@ -180,6 +182,8 @@ internal interface IStreamReplica
 {
     /// <summary>Why the stream needs a rebuild; null if it does not.</summary>
     RebuildCause? Loss { get; }
+
+    bool HasState { get; }
 
     /// <summary>Notes an event that this node has read or written.</summary>
     void Saw(StreamPosition position);

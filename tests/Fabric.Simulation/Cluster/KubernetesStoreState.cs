@@ -76,6 +76,8 @@ internal sealed class KubernetesStoreState : ClusterStoreState
 
     public override Action BackUp()
     {
+        if (Run.Random.Chance(0.5))
+            return _api.Backup();
         var backup = Objects();
         return () =>
         {

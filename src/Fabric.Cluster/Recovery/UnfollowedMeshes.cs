@@ -1,0 +1,45 @@
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <summary>Audits the meshes that the leader writes but has no replica of, because it is not in their virtual networks.</summary>
+/// <remarks>A mesh with missing parts is rebuilt from what is left. Its nodes then add their replicas, and the leader derives the rest.</remarks>
+internal sealed class UnfollowedMeshes(IClusterStore store, ReplicaSettings settings, TimeProvider time)
+{
+    private static readonly VtepMesh s_entity = new();
+
+    private readonly SortedSet<PersistenceId> _used = [];
+
+    public void NoteUse(PersistenceId stream)
+    {
+        if (stream.Kind == s_entity.Kind)
+            _used.Add(stream);
+    }
+
+    /// <summary>Checks those that were used since the last audit.</summary>
+    public async Task AuditAsync(Func<PersistenceId, bool> isFollowed, CancellationToken cancellationToken)
+    {
+        _used.RemoveWhere(stream => isFollowed(stream));
+        try
+        {
+            foreach (var stream in _used.ToList())
+            {
+                var head = await store.ReadHeadAsync(stream, cancellationToken);
+                if (await StreamAudit.HasGapAsync(store, head, cancellationToken))
+                {
+                    await new StreamRebuilder<VtepMesh.State>(s_entity, store, settings, time).RebuildAsync(
+                        head, RebuildCause.Incomplete, new(s_entity.Initial, StreamPosition.Start, default, null), null, 0, cancellationToken);
+                }
+                else
+                {
+                    _used.Remove(stream);
+                }
+            }
+        }
+        catch (JournalException)
+        {
+            // The next audit continues, and the followers report an unavailable store.
+        }
+    }
+}
