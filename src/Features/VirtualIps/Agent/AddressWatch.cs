@@ -47,8 +47,9 @@ internal sealed partial class AddressWatch(
     private Task _telling = Task.CompletedTask;
     private bool _isCutOff;
     private bool _hasHadSwitch;
+    private bool _isSwitchDown;
 
-    /// <summary>Why this node must not announce addresses now; null: it may.</summary>
+    /// <summary>Why this node must withdraw addresses (<see cref="Permitted"/>), or null.</summary>
     public string? Trouble { get; private set; }
 
     /// <summary>
@@ -59,6 +60,11 @@ internal sealed partial class AddressWatch(
 
     /// <summary>Raised when <see cref="Trouble"/> or <see cref="IsUpToDate"/> has changed.</summary>
     public event Action? Changed;
+
+    /// <summary>Those of the node's addresses that it may announce now.</summary>
+    public ImmutableArray<IpAddress> Permitted(ImmutableArray<IpAddress> addresses) => Trouble is null ? addresses
+        : !_isSwitchDown && assignments.State is { } state ? [.. addresses.Intersect(UncontestedAddresses.Of(state, self))]
+        : [];
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -113,8 +119,8 @@ internal sealed partial class AddressWatch(
     {
         if (hasSwitch())
             (_connectedAt, _hasHadSwitch) = (time.GetTimestamp(), true);
-        _isCutOff = isCutOff;
-        var trouble = time.GetElapsedTime(_connectedAt) >= SwitchAwayFor ? "its Open vSwitch does not answer"
+        (_isCutOff, _isSwitchDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= SwitchAwayFor);
+        var trouble = _isSwitchDown ? "its Open vSwitch does not answer"
             : isCutOff ? "it reaches neither the cluster store nor all nodes that probe it" : null;
         if (trouble == Trouble)
             return;
@@ -123,7 +129,7 @@ internal sealed partial class AddressWatch(
         if (trouble is null)
             log.Info("this node can announce virtual IPs again");
         else if (_hasHadSwitch)
-            log.Warn($"this node announces no virtual IPs: {trouble}");
+            log.Warn($"this node announces no virtual IPs{(_isSwitchDown ? "" : " that another node may take over")}: {trouble}");
         Changed?.Invoke();
     }
 

@@ -32,7 +32,7 @@ internal sealed class VirtualIpReconciler(
             await _woken.WaitAsync(RenewEvery, time, cancellationToken);
         while (true)
         {
-            var wanted = watch.Trouble is not null ? [] : assignments.State is { } state ? announcer.Select(state, self) : Announced;
+            var wanted = watch.Permitted(assignments.State is { } state ? announcer.Select(state, self) : Announced);
             if (wanted.IsEmpty && Announced.IsEmpty)
                 await _woken.WaitAsync(cancellationToken);
             // Another node may own them by now, so this node must not announce them again.

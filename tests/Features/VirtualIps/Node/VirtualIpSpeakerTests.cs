@@ -12,6 +12,34 @@ public sealed class VirtualIpSpeakerTests
 {
     private const string Address = "192.0.2.1";
 
+    [Theory]
+    [InlineData("a b", AddressCandidates.Excluded, false, true)]
+    [InlineData("a b c d", AddressCandidates.Excluded, false, true)]
+    [InlineData("a b", null, true, true)]
+    [InlineData("a b", null, false, false)]
+    [InlineData("a b", "its agent is down", false, false)]
+    [InlineData("a b c", null, true, false)]
+    public void A_node_that_is_cut_off_keeps_only_addresses_that_no_other_may_take(string nodes, string? othersBarred, bool isOnlyCandidate, bool keeps) =>
+        AddressWorld.Play(nodes, async world =>
+        {
+            var self = new NodeName(AddressWorld.Self);
+            world.Place(Address, AddressWorld.Self);
+            world.Write(new AddressAssignments.Command.Sync(
+                ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty.Add(IpAddress.Parse(Address), isOnlyCandidate ? [self] : null),
+                world.Stored.Nodes.ToImmutableSortedDictionary(n => n, n => n == self ? null : othersBarred)));
+            await world.UntilAsync(() => !world.Held.IsEmpty);
+
+            world.HasStore = false;
+            world.Silent.UnionWith(nodes.Split(' '));
+            await world.PassAsync(60);
+            var holds = world.Holds;
+            await world.PassAsync(10);
+            Assert.Equal((keeps, keeps), (!world.Held.IsEmpty, world.Holds > holds));
+
+            world.HasSwitch = false;
+            await world.UntilAsync(() => world.Held.IsEmpty);
+        });
+
     [Fact]
     public void The_machine_holds_what_is_placed_at_the_node_and_is_told_again_and_again() => AddressWorld.Play("a b c", async world =>
     {

@@ -1,0 +1,16 @@
+using Fabric.Messages;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Finds the addresses that a node may keep while it is cut off, because no other node may take them over.</summary>
+internal static class UncontestedAddresses
+{
+    /// <param name="state">The last assignments that the node has received.</param>
+    public static IEnumerable<IpAddress> Of(AddressAssignments.State state, NodeName node)
+    {
+        // A node that has failed, is joining or is drained can become eligible again at any time.
+        var rivals = state.Nodes.Union(state.Barred.Where(b => b.Value != AddressCandidates.Excluded).Select(b => b.Key)).Remove(node);
+        // An address's candidates change when endpoints move. If several nodes are silent, this one is probably the isolated one, and the list outdated.
+        return rivals.Count > 1 ? [] : state.At(node).Where(address => !rivals.Any(state.Places[address].Admits));
+    }
+}
