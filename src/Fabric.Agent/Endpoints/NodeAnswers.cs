@@ -39,8 +39,7 @@ public static class NodeAnswers
             status.ActorRestarts,
             [.. status.ActorsStopped.Select(a => a.StoppedBecause!)],
             status.Remoting is { } remoting
-                ? new RemotingAnswer($"{remoting.Address}", remoting.IsUp, remoting.Seat, remoting.Members.Length,
-                    [.. remoting.Members.Where(m => !m.IsReachable).Select(m => m.Node)])
+                ? new RemotingAnswer($"{remoting.Address}", remoting.IsUp, remoting.Seat, remoting.Members.Length, remoting.Unreachable)
                 : null,
             status.Cluster?.Upgrade is { } upgrade
                 ? new UpgradeAnswer(upgrade.Format, upgrade.IsFinal, upgrade.Lagging, upgrade.FinalAfter?.TotalSeconds, upgrade.FinalAt, upgrade.IsNewCluster)
@@ -116,7 +115,7 @@ public static class NodeAnswers
         : [];
 
     private static AgentEntry? Agent(NodeName node, RemotingStatus? remoting) =>
-        remoting?.Members.FirstOrDefault(m => m.Node == node.Value) is { } seen
+        remoting?.Waiting.Concat(remoting.Members).FirstOrDefault(m => m.Node == node.Value) is { } seen
             ? new AgentEntry(seen.Status, seen.Seat, seen.IsControl, seen.UnreachableFrom, seen.Since)
             : null;
 

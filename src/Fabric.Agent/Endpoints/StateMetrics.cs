@@ -57,7 +57,7 @@ public sealed class StateMetrics : IMetricSource
     {
         var reachable = remoting.Members.Count(m => m.IsReachable);
         metrics.Set("fabric_agents", "The agents of the Akka cluster, as this one sees them: reachable or not.", "state",
-            [("reachable", reachable), ("unreachable", remoting.Members.Length - reachable)]);
+            [("reachable", reachable), ("unreachable", remoting.Members.Length - reachable + remoting.Waiting.Length)]);
         var refusals = metrics.Counter("fabric_remoting_refusals_total", "Connections to the agent's cluster port that were refused.", "reason");
         foreach (var (reason, count) in remoting.Refusals)
             refusals.WithLabels(JsonNamingPolicy.SnakeCaseLower.ConvertName($"{reason}")).IncTo(count);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
+using Fabric.Agent.Remoting;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 
@@ -9,8 +10,6 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Builds the status of a node's NodeNetwork from a snapshot of the node. Pure.</summary>
 public static class NodeNetworkReport
 {
-    private const int MaxNames = 10;
-
     /// <param name="before">The last status; null at first. Conditions that have not changed keep their times from it.</param>
     public static NodeNetworkStatus Of(AgentStatus facts, NodeParameters node, NodeNetworkStatus? before)
     {
@@ -75,14 +74,13 @@ public static class NodeNetworkReport
     private static ObjectCondition[] Agents(AgentStatus facts, NodeNetworkStatus? before)
     {
         const string Type = "AgentsReachable";
-        string[] silent = [.. facts.Remoting?.Members.Where(m => !m.IsReachable).Select(m => m.Node) ?? []];
         return facts.Remoting switch
         {
             null => [],
-            _ when silent.Length > 0 => [Condition(Type, "False", "Unreachable",
-                $"no answer from {string.Join(", ", silent.Take(MaxNames))}{(silent.Length > MaxNames ? $" and {silent.Length - MaxNames} more" : "")}", facts.At, before)],
+            { Unreachable: [_, ..] nodes, Fault: var cause } =>
+                [Condition(Type, "False", "Unreachable", cause ?? RemotingFault.NoAnswerFrom(nodes), facts.At, before)],
             { Fault: { } fault } => [Condition(Type, "False", "NotJoined", fault, facts.At, before)],
-            { IsUp: true } => [Condition(Type, "True", "Joined", "the agents are one cluster", facts.At, before)],
+            { IsUp: true } => [Condition(Type, "True", "Joined", "this agent is a member of the cluster of agents", facts.At, before)],
             { IsHeard: true } => [Condition(Type, "True", "Connected", "this agent is a client of the cluster of agents", facts.At, before)],
             _ => [Condition(Type, "Unknown", "Joining", "this agent joins the others", facts.At, before)],
         };

@@ -42,8 +42,6 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>An agent that has lost contact with the others rejoins with a new actor system, if it can.</summary>
     private static readonly TimeSpan ReturnsTimeout = TimeSpan.FromSeconds(15);
 
-    private const int MaxNames = 10;
-
     private readonly Contact _contact = new(time);
     private readonly AssociationLog _associations = new(text => log.Info($"remoting: {text}"), time);
     private volatile AgentCluster? _cluster;
@@ -52,8 +50,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
     public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsTimeout);
 
-    /// <summary>Whether this agent has a member slot.</summary>
-    public bool IsMember => _cluster?.Status.Seat is not null;
+    /// <summary>Whether this agent is a member, or about to join.</summary>
+    public bool IsMember => _cluster is { Status.IsClient: false };
 
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>
     public bool IsSuccessorOf(NodeName leader) =>
@@ -64,6 +62,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         var cluster = _cluster;
         return new RemotingStatus(address, cluster?.Status.Seat, cluster?.Status.IsUp == true, Fault(cluster), cluster?.Members ?? [])
         {
+            Waiting = cluster?.Status.Waiting ?? [],
+            Unreachable = cluster is null ? [] : UnreachableIn(cluster),
             IsHeard = _cluster?.IsHeard == true,
             Refusals = _cluster?.Counters.Refusals ?? ImmutableSortedDictionary<Refusal, long>.Empty,
         };
@@ -88,7 +88,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             }
             catch (Exception e)
             {
-                Report($"this agent can't join the others: {e.Message}");
+                _trouble = $"this agent can't join the others: {e.Message}";
+                Report(_trouble);
             }
             try
             {
@@ -110,13 +111,14 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     public async Task AskAsync(
         NodeName node, IPAddress? underlay, string question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
     {
-        if (_cluster is not { Status.System: { } system } cluster)
-            throw new IOException($"this agent is not connected to the others{(_trouble is { } why ? $": {why}" : "")}");
-        var other = cluster.Members.FirstOrDefault(m => m.Node == node.Value);
-        if (other is { IsReachable: false })
-            throw new IOException($"node {node}'s agent does not answer {string.Join(", ", other.UnreachableFrom)} either");
-        var hasFreeSeats = cluster.Status.Seat is not null && cluster.Members.Length < options.ClusterSeats;
-        var place = other?.Address ?? (underlay is null || hasFreeSeats ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port)));
+        if (_cluster is not { Status: { System: { } system } status } cluster)
+            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _trouble) is { } why ? $": {why}" : "")}");
+        if (UnreachableIn(cluster).Contains(node.Value))
+            throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
+        // While slots are free, each running agent has one.
+        var isStopped = status.IsUp && cluster.Members.Length + status.Apart.Length < options.ClusterSeats && !status.Apart.Contains(node.Value);
+        var place = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address ?? (isStopped ? null
+            : status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port))));
         if (place is null)
             throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows which are");
         await RemoteAnswer.CopyAsync(system, place, question, begin, answer, cancellationToken);
@@ -133,7 +135,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
             throw new IOException("this agent is not connected to the others");
-        var isMember = status.Seat is not null;
+        var isMember = !status.IsClient;
         var place = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
         if (place is null)
             throw new IOException("no agent is known to run the singletons");
@@ -169,14 +171,14 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     /// <summary>The Akka cluster detects an unreachable agent sooner than a caller that is waiting for its response.</summary>
-    private static async Task CancelWhenSilentAsync(AgentCluster cluster, NodeName node, CancellationTokenSource silent)
+    private async Task CancelWhenSilentAsync(AgentCluster cluster, NodeName node, CancellationTokenSource silent)
     {
         try
         {
             while (true)
             {
                 var seen = cluster.StatusChanged.Count;
-                if (!cluster.Members.Any(m => m.Node == node.Value && m.IsReachable))
+                if (!cluster.Members.Any(m => m.Node == node.Value && !m.IsUnreachableFrom(options.NodeName.Value)))
                 {
                     await silent.CancelAsync();
                     return;
@@ -242,8 +244,6 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             // A leaving agent eventually sees no candidates. It must not take that as its turn to become the leader.
             if (!leave.IsCancellationRequested || !cluster.Candidates.IsEmpty)
             {
-                if (cluster.Status.IsUp)
-                    _trouble = null;
                 _contact.Note(HasContact(cluster));
                 placement.Propose(cluster.Candidates, cluster.IsConnectedClient);
                 heard.Hear(cluster.IsHeard, cluster.Heard);
@@ -254,30 +254,27 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     /// <summary>After a partition, one agent may be up in a cluster of its own, which the others can't join.</summary>
-    private static bool HasContact(AgentCluster cluster) => cluster.IsHeard && (cluster.Members.Length != 1 || cluster.Status.Apart.IsEmpty);
+    private static bool HasContact(AgentCluster cluster) => cluster.IsHeard && (cluster.Heard?.Count != 1 || cluster.Status.Apart.IsEmpty);
 
-    /// <summary>Why there is no contact with the other agents, once the grace period has passed.</summary>
+    private ImmutableArray<string> UnreachableIn(AgentCluster cluster) =>
+        AgentObservation.DisconnectedFrom(options.NodeName.Value, [.. cluster.Members, .. cluster.Status.Waiting]);
+
+    /// <summary>Why there is no contact with other agents. An agent that is joining gets a grace period.</summary>
     private string? Fault(AgentCluster? cluster)
     {
         if (cluster is null)
             return _trouble;
-        if (_contact.LostFor is not { } lost)
-            return null;
-        string[] silent = [.. cluster.Members.Where(m => !m.IsReachable).Select(m => m.Node)];
-        if (silent.Length == 0 && lost < (_contact.WasThere ? ReturnsTimeout : JoinsTimeout))
-            return null;
-        var what = silent.Length > 0 ? $"no answer from {Names(silent)}"
-            : cluster.Status.IsUp ? $"no connection between this agent and {Names([.. cluster.Status.Apart])}"
-            : $"this agent has not joined the others{(_trouble is { } why ? $": {why}" : "")}";
-        return $"{what}. TCP port {address.Port} must be open between the nodes";
+        var (unreachable, status) = (UnreachableIn(cluster), cluster.Status);
+        var isOverdue = _contact.LostFor >= (_contact.WasThere ? ReturnsTimeout : JoinsTimeout);
+        // A single dead agent is its own node's fault. One that waits is running, so the path to it is broken.
+        var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Waiting.IsEmpty);
+        return isOverdue || isPartitioned
+            ? RemotingFault.Describe(unreachable.IsEmpty && status.IsUp ? status.Apart : unreachable, cluster.JoinFault, cluster.CertificateFault, address.Port)
+            : null;
     }
-
-    private static string Names(string[] nodes) =>
-        $"{string.Join(", ", nodes.Take(MaxNames))}{(nodes.Length > MaxNames ? $" and {nodes.Length - MaxNames} more" : "")}";
 
     private void Report(string what)
     {
-        _trouble = what;
         log.Info($"remoting: {what}");
         changes.Raise();
     }

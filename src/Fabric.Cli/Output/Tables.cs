@@ -23,7 +23,7 @@ internal static class Tables
             var (underlay, pods) = (Words.List(m.UnderlayAddresses), Words.List(m.PodCidrs));
             string[] agent = hasAgents ? [Agent(m.Agent, a.At, verbose)] : [];
             // Agents notice a failure before the lease expires.
-            var (state, reason) = m is { State: "up", Agent.UnreachableFrom.IsEmpty: false }
+            var (state, reason) = m is { State: "up", Agent: { Status: not "waiting", UnreachableFrom.IsEmpty: false } }
                 ? ("suspect", "its agent is unreachable, but its lease has not expired") : (m.State, m.Reason);
             if (verbose)
                 table.Add([name, state, .. agent, since, underlay, pods, m.Version, $"{m.Incarnation}", m.NodeUid, reason]);

@@ -38,7 +38,7 @@ public sealed record MemberEntry(
 }
 
 /// <summary>A node's agent as a member of the Akka cluster.</summary>
-/// <param name="Status">joining, weaklyup, up, leaving, exiting or down.</param>
+/// <param name="Status">joining, weaklyup, up, leaving, exiting or down; or waiting, while a partition keeps it from joining.</param>
 /// <param name="IsControl">Whether it decides who goes on after a cut.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer.</param>
 /// <param name="Since">When this last changed, by the answering node's clock.</param>

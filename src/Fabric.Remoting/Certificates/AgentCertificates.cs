@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Fabric.Actors;
 using Fabric.Cluster;
+using Fabric.Messages;
 
 namespace Fabric.Remoting;
 
@@ -13,6 +14,13 @@ namespace Fabric.Remoting;
 /// </remarks>
 public sealed class AgentCertificates
 {
+    /// <summary>After a lost race, the next read finds the winner's record. Further failures are the store's.</summary>
+    private const int MaxWriteAttempts = 5;
+
+    /// <summary>Akka repeats a failed connection well within this time.</summary>
+    private static readonly TimeSpan RejectionLifetime = TimeSpan.FromSeconds(30);
+
+    private readonly ChangeSignal _handshakeFailed = new();
     private readonly ISharedRecord _record;
     private readonly string _node;
     private readonly IPAddress _address;
@@ -23,6 +31,8 @@ public sealed class AgentCertificates
     private ClusterAuthority _authority = null!;
     private X509Certificate2? _certificate;
     private volatile Credentials _current = null!;
+    private volatile Rejection? _rejection;
+    private volatile string? _readFault;
 
     private AgentCertificates(
         ISharedRecord record, string node, IPAddress address, CertificateTimes times, TimeProvider time, Action<string> report) =>
@@ -33,6 +43,12 @@ public sealed class AgentCertificates
 
     /// <summary>How many authorities are trusted: two while one replaces the other.</summary>
     public int TrustedAuthorities => _current.Trusted.Count;
+
+    /// <summary>Says that this agent has recently rejected the certificate of an agent that it called, with the remedy; else null.</summary>
+    public string? Fault => _rejection is { } last && _time.GetElapsedTime(last.At) < RejectionLifetime
+        ? $"the certificate of the agent at {last.Peer} is not trusted: " + (_readFault
+            ?? "it is from another certificate authority, or a clock is wrong. If this lasts, compare the nodes' clocks and restart that agent")
+        : null;
 
     internal Credentials Current => _current;
 
@@ -54,14 +70,26 @@ public sealed class AgentCertificates
     }
 
     /// <summary>Renews the certificate and follows the authority until cancelled, and then returns.</summary>
+    /// <remarks>
+    /// A failed handshake may mean that the record was recreated or restored, so the agent reads it early. Only the record decides what is trusted. The agent
+    /// never writes its old authority back, because emptying the record is how an operator revokes one.
+    /// </remarks>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // Any client of the port can make a handshake fail, so the early reads are rate-limited.
+        var backoff = new Backoff(TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
+        var failures = 0L;
         while (!cancellationToken.IsCancellationRequested)
         {
-            await Quiet.Delay(_times.ReadEvery, _time, cancellationToken);
             try
             {
+                var began = _time.GetTimestamp();
+                await _handshakeFailed.WaitAsync(failures, _times.ReadEvery, _time, cancellationToken);
+                failures = _handshakeFailed.Count;
+                if (_time.GetElapsedTime(began) > RejectionLifetime)
+                    backoff.Reset();
                 await TendAsync(cancellationToken);
+                await Quiet.Delay(backoff.Next(), _time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -78,17 +106,29 @@ public sealed class AgentCertificates
         Renew();
     }
 
+    /// <param name="called">The agent that this one called; null for an inbound connection, which may come from any program.</param>
+    internal void HandshakeFailed(Refusal refusal, IPAddress? called)
+    {
+        if (refusal is Refusal.ForeignCertificate && called is not null)
+            _rejection = new Rejection(called, _time.GetTimestamp());
+        // A peer that rejects this agent's certificate just ends the handshake.
+        if (refusal is Refusal.ForeignCertificate or Refusal.NoHandshake)
+            _handshakeFailed.Raise();
+    }
+
     /// <summary>What is due every <see cref="CertificateTimes.ReadEvery"/>.</summary>
     internal async Task TendAsync(CancellationToken cancellationToken)
     {
         try
         {
             await ReadAsync(authority => authority.Tend(_time.GetUtcNow(), _times), cancellationToken);
+            _readFault = null;
             _trouble.Over();
         }
         catch (Exception e) when (e is JournalException or FormatException)
         {
-            _trouble.Met($"the cluster's certificate authority can't be read: {e.Message}");
+            _readFault = $"the cluster's certificate authority can't be read: {e.Message}";
+            _trouble.Met(_readFault);
         }
         Renew();
     }
@@ -96,7 +136,7 @@ public sealed class AgentCertificates
     /// <summary>Takes over the record's authority after a change, which is written first if it is one.</summary>
     private async Task ReadAsync(Func<ClusterAuthority, ClusterAuthority> change, CancellationToken cancellationToken)
     {
-        while (true)
+        for (var attempt = 0; attempt < MaxWriteAttempts; attempt++)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var stored = await _record.ReadAsync(cancellationToken);
@@ -109,6 +149,7 @@ public sealed class AgentCertificates
                 return;
             }
         }
+        throw new JournalException("write the certificate authority", "the cluster store does not accept the write", isTransient: true);
     }
 
     private void Renew()
@@ -123,4 +164,6 @@ public sealed class AgentCertificates
             _current = new Credentials(SslStreamCertificateContext.Create(_certificate, null, offline: true), _authority.Trusted);
         }
     }
+
+    private sealed record Rejection(IPAddress Peer, long At);
 }

@@ -40,13 +40,14 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
             await api.PatchAsync(SecretObject.Resource, ns, Name, patch, null, cancellationToken);
             return true;
         }
-        catch (KubernetesException e) when (e.Fault == ApiFault.Conflict || !e.IsSurelyUndone)
+        catch (KubernetesException e) when (e.Fault == ApiFault.Conflict)
         {
             return false;
         }
         catch (KubernetesException e)
         {
             // Admission comes before the comparison of versions, so an agent that lost the race to create the authority is refused, too.
+            // A write whose answer was lost has changed the version as well.
             if (Version(await SecretAsync(cancellationToken)) != expectedVersion)
                 return false;
             throw Failed("write", e);

@@ -25,7 +25,9 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
 
     private readonly ClientObservations _observations;
     private readonly TimeProvider _time;
-    private readonly HashSet<string> _here = new(StringComparer.Ordinal);
+
+    // A client that reconnects has a new actor of the same name, and the old one is reported as unreachable only afterwards.
+    private readonly HashSet<IActorRef> _here = [];
     private readonly Dictionary<Address, (ConnectedClients Said, long At)> _there = [];
 
     public ClientsActor(ClientObservations observations, TimeProvider time)
@@ -34,17 +36,17 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
         Receive<ClusterClients>(clients =>
         {
             foreach (var client in clients.ClusterClientsList)
-                _here.Add(client.Path.Name);
+                _here.Add(client);
             Tell();
         });
         Receive<ClusterClientUp>(up =>
         {
-            if (_here.Add(up.ClusterClient.Path.Name))
+            if (_here.Add(up.ClusterClient))
                 Tell();
         });
         Receive<ClusterClientUnreachable>(gone =>
         {
-            if (_here.Remove(gone.ClusterClient.Path.Name))
+            if (_here.Remove(gone.ClusterClient))
                 Tell();
         });
         Receive<ConnectedClients>(said =>
@@ -82,7 +84,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
 
     private void Tell()
     {
-        var said = new ConnectedClients([.. _here]);
+        var said = new ConnectedClients([.. _here.Select(client => client.Path.Name).Distinct()]);
         foreach (var member in AkkaCluster.Get(Context.System).State.Members.Where(m => m.Status == MemberStatus.Up && m.HasRole(MemberRoles.Control)))
             Context.ActorSelection($"{member.Address}/user/{Name}").Tell(said);
     }

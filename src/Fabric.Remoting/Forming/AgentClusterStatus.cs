@@ -3,21 +3,57 @@ using Akka.Actor;
 
 namespace Fabric.Remoting;
 
-/// <summary>Where an agent stands in the cluster of agents.</summary>
-/// <param name="System">Null: there is none at the moment. Another one takes its place whenever it was downed.</param>
-/// <param name="Seat">Null: all seats are taken, and it is no member.</param>
-/// <param name="Epoch">Of the cluster that it is up in; 0: in none.</param>
-/// <param name="Members">The members' addresses, according to the store.</param>
+/// <summary>An agent's own state in the Akka cluster, and what the member slots in the store say about the others.</summary>
+/// <param name="System">The current actor system; null while a downed one is being replaced.</param>
+/// <param name="Seat">The member slot; null if the agent has none.</param>
+/// <param name="Epoch">The epoch of the cluster in which the agent is up; 0 if there is none.</param>
+/// <param name="Members">The addresses of the agents that are up.</param>
 public sealed record AgentClusterStatus(ActorSystem? System, int? Seat, long Epoch, ImmutableArray<Address> Members)
 {
-    /// <summary>The nodes whose agents are control members by their records in the store, in the order of their seats.</summary>
+    /// <summary>The nodes of the control members, in slot order.</summary>
     public ImmutableArray<string> ControlNodes { get; init; } = [];
 
-    /// <summary>The nodes whose agents have a seat and are in no cluster, or in another one.</summary>
+    /// <summary>The nodes whose agents renew a slot, but are not members of this agent's cluster.</summary>
     public ImmutableArray<string> Apart { get; init; } = [];
+
+    /// <summary>The agents that stay out of the cluster because of a partition.</summary>
+    public ImmutableArray<AgentObservation> Waiting { get; init; } = [];
+
+    /// <summary>Whether this agent is one of them.</summary>
+    public bool IsWaiting { get; init; }
 
     public bool IsUp => Epoch > 0;
 
-    internal bool IsSame(AgentClusterStatus other) => (System, Seat, Epoch) == (other.System, other.Seat, other.Epoch)
-        && Members.SequenceEqual(other.Members) && ControlNodes.SequenceEqual(other.ControlNodes) && Apart.SequenceEqual(other.Apart);
+    /// <summary>Whether the agent reaches the cluster through a member.</summary>
+    public bool IsClient => Seat is null || IsWaiting;
+
+    private ImmutableArray<Seat> Slots { get; init; } = [];
+
+    /// <summary>The address in a node's slot, or null. Expired slots count too, because none is renewed while the store is unavailable.</summary>
+    public Address? AddressOf(string node) =>
+        Slots.Where(s => s.Record?.Node == node).MaxBy(s => s.IsAlive)?.Record!.Address is { } address ? Address.Parse(address) : null;
+
+    /// <param name="members">The members in this agent's gossip.</param>
+    internal AgentClusterStatus With(ClusterSnapshot snapshot, MemberSlotSelector slots, ImmutableArray<AgentObservation> members)
+    {
+        var running = snapshot.Seats.Where(s => s is { IsAlive: true, Record.Address: not null }).Select(s => (s.Number, Record: s.Record!)).ToList();
+        var up = running.FindAll(s => s.Record.Epoch > 0);
+        return this with
+        {
+            Slots = snapshot.Seats,
+            Members = [.. up.Select(s => Address.Parse(s.Record.Address))],
+            ControlNodes = [.. up.Where(s => slots.IsControl(s.Number)).Select(s => s.Record.Node)],
+            Apart = [.. running.Where(s => !s.Record.IsRenewedRarely).Select(s => s.Record.Node).Except(members.Select(m => m.Node))],
+            Waiting =
+            [
+                .. running.Where(s => s.Record.Partition is { Nodes.IsDefaultOrEmpty: false }).Select(s => new AgentObservation(
+                    s.Record.Node, Address.Parse(s.Record.Address), s.Number, slots.IsControl(s.Number), AgentObservation.Waiting,
+                    s.Record.Partition!.Nodes, s.Record.Partition.Since)),
+            ],
+        };
+    }
+
+    internal bool IsSame(AgentClusterStatus other) => (System, Seat, Epoch, IsWaiting) == (other.System, other.Seat, other.Epoch, other.IsWaiting)
+        && Members.SequenceEqual(other.Members) && ControlNodes.SequenceEqual(other.ControlNodes) && Apart.SequenceEqual(other.Apart)
+        && Waiting.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)).SequenceEqual(other.Waiting.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)));
 }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Fabric.Cluster;
+using Fabric.Messages;
 
 namespace Fabric.Remoting;
 
@@ -10,26 +11,48 @@ internal sealed class HeldSlot(IClusterStore store, int number, long version, Sl
     private const int LongLeaseFactor = 12;
 
     private readonly HeldLease _lease = Lease(store, number, version, record.Instance, duration, time);
+    private readonly Backoff _backoff = new(duration / 3);
+    private (long At, TimeSpan Delay) _retry;
     private SlotRecord? _written;
 
     public int Number => number;
 
     public SlotRecord Record { get; set; } = record;
 
+    /// <summary>Why the last write failed, or null.</summary>
+    public string? Fault { get; private set; }
+
+    public bool IsWritten => _written == Record;
+
     /// <summary>The time until the next write; zero if it is due now.</summary>
-    public TimeSpan Due =>
-        _written == Record && _lease.SinceConfirmed is var since && since < _lease.Duration / 3 ? _lease.Duration / 3 - since : TimeSpan.Zero;
+    public TimeSpan Due => Fault is not null ? Remaining(_retry.Delay, time.GetElapsedTime(_retry.At))
+        : IsWritten ? Remaining(_lease.Duration / 3, _lease.SinceConfirmed)
+        : TimeSpan.Zero;
 
     /// <returns>False if another agent has the slot. An unreachable store gives true, because no other agent can take the slot then.</returns>
     public async Task<bool> WriteAsync(CancellationToken cancellationToken)
     {
         var record = Record;
         _lease.Duration = record.IsRenewedRarely ? duration * LongLeaseFactor : duration;
-        var outcome = await _lease.PutAsync(JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SlotRecord), cancellationToken);
+        var value = JsonSerializer.SerializeToUtf8Bytes(record, RemotingJson.Default.SlotRecord);
+        var outcome = await _lease.PutAsync(value, cancellationToken);
+        if (outcome is HoldOutcome.Taken taken && IsLostByStore(taken.Current))
+        {
+            _lease.Expect(taken.Current?.Version ?? 0);
+            outcome = await _lease.PutAsync(value, cancellationToken);
+        }
         if (outcome is HoldOutcome.Held)
             _written = record;
+        Fault = outcome is HoldOutcome.Unsure unsure ? $"the member slot can't be written to the cluster store: {unsure.Reason}" : null;
+        _retry = (time.GetTimestamp(), Fault is null ? _backoff.Reset() : _backoff.Next());
         return outcome is not HoldOutcome.Taken;
     }
+
+    /// <summary>Whether the lease was deleted, or restored from a backup with an earlier agent of this node. A leaving agent yields to its successor.</summary>
+    private bool IsLostByStore(Lease? current) =>
+        Record.Address is not null && (current is null || RemotingJson.TryDecode(current.Value, RemotingJson.Default.SlotRecord)?.Node == Record.Node);
+
+    private static TimeSpan Remaining(TimeSpan interval, TimeSpan elapsed) => elapsed < interval ? interval - elapsed : TimeSpan.Zero;
 
     private static HeldLease Lease(IClusterStore store, int number, long version, string instance, TimeSpan duration, TimeProvider time)
     {

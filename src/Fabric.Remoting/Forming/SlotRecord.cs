@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
 
@@ -16,9 +17,15 @@ internal sealed record SlotRecord(string Node, string Instance, string? Address 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRenewedRarely { get; init; }
 
+    /// <summary>Why the agent does not join (<see cref="RejoinGate"/>), or null.</summary>
+    public Partition? Partition { get; init; }
+
     public static string LeaseName(int seat) => string.Create(CultureInfo.InvariantCulture, $"{NamePrefix}{seat:000}");
 
     /// <returns>Null if the lease is not for a member slot.</returns>
     public static int? Number(string leaseName) => leaseName.StartsWith(NamePrefix, StringComparison.Ordinal)
         && int.TryParse(leaseName.AsSpan(NamePrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 }
+
+/// <param name="Nodes">The nodes whose agents do not answer probes, sorted by name.</param>
+internal sealed record Partition(ImmutableArray<string> Nodes, DateTimeOffset Since);

@@ -22,6 +22,8 @@ internal sealed class MemberObservations
     /// <summary>The clients: agents without a member slot.</summary>
     public ClientObservations Clients { get; }
 
+    public SuspectNodes Suspects { get; } = new();
+
     /// <summary>Sorted by node name. Returns the same array until an observation changes.</summary>
     public ImmutableArray<AgentObservation> Seen => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _seen));
 
@@ -45,6 +47,8 @@ internal sealed class MemberObservations
             var old = before.GetValueOrDefault(member.Node);
             seen[member.Node] = old is not null && IsSame(old, member) ? old : member with { Since = now };
         }
+        if (self is not null)
+            Suspects.Add(AgentObservation.DisconnectedFrom(self, members));
         string[] candidates =
         [
             .. members.Where(m => m is { IsControl: true, Status: "up" } && (m.IsReachable || m.Node == self))

@@ -10,7 +10,7 @@ internal static class TlsHandshake
 {
     /// <exception cref="RefusedException">The other side is none of this cluster's agents, or was too slow to show it.</exception>
     public static Task<SslStream> AcceptAsync(Stream plain, TlsTransportSetup setup, CancellationToken cancellationToken) =>
-        RunAsync(plain, setup, (tls, validate, token) =>
+        RunAsync(plain, setup, called: null, (tls, validate, token) =>
         {
             var credentials = setup.Certificates.Current;
             return tls.AuthenticateAsServerAsync(new SslServerAuthenticationOptions
@@ -28,7 +28,7 @@ internal static class TlsHandshake
     /// <param name="host">The address that the other side's certificate must name.</param>
     /// <exception cref="RefusedException">As above.</exception>
     public static Task<SslStream> ConnectAsync(Stream plain, IPAddress host, TlsTransportSetup setup, CancellationToken cancellationToken) =>
-        RunAsync(plain, setup, (tls, validate, token) =>
+        RunAsync(plain, setup, host, (tls, validate, token) =>
         {
             var credentials = setup.Certificates.Current;
             return tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
@@ -42,7 +42,7 @@ internal static class TlsHandshake
             }, token);
         }, cancellationToken);
 
-    private static async Task<SslStream> RunAsync(Stream plain, TlsTransportSetup setup,
+    private static async Task<SslStream> RunAsync(Stream plain, TlsTransportSetup setup, IPAddress? called,
         Func<SslStream, RemoteCertificateValidationCallback, CancellationToken, Task> authenticate, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(setup.Limits.HandshakeTimeout);
@@ -64,7 +64,9 @@ internal static class TlsHandshake
         {
             await tls.DisposeAsync();
             cancellationToken.ThrowIfCancellationRequested();
-            throw new RefusedException(deadline.IsCancellationRequested ? Refusal.SlowHandshake : refusal, e);
+            refusal = deadline.IsCancellationRequested ? Refusal.SlowHandshake : refusal;
+            setup.Certificates.HandshakeFailed(refusal, called);
+            throw new RefusedException(refusal, e);
         }
     }
 

@@ -111,9 +111,8 @@ public sealed class NodeNetworkReportTests
 
         Assert.Null(Agents(null));
         Assert.Equal("True", Agents(here)!.Value.Item1);
-        Assert.Equal(("False", "Unreachable", "no answer from node-b"), Agents(here with { Members = [Seen("node-a"), Seen("node-b", "node-a")] }));
-        Assert.Equal(("False", "Unreachable", "no answer from node-b"),
-            Agents(here with { Fault = "port 9442 is closed", Members = [Seen("node-a"), Seen("node-b", "node-a")] }));
+        Assert.Equal(("False", "Unreachable", "no answer from node-b"), Agents(here with { Unreachable = ["node-b"] }));
+        Assert.Equal(("False", "Unreachable", "port 9442 is closed"), Agents(here with { Fault = "port 9442 is closed", Unreachable = ["node-b"] }));
         Assert.Equal(("False", "NotJoined", "port 9442 is closed"), Agents(here with { IsUp = false, Fault = "port 9442 is closed" }));
         Assert.Equal("Joining", Agents(here with { IsUp = false, Seat = null, Members = [] })!.Value.Item2);
         Assert.Equal("Connected", Agents(here with { IsUp = false, Seat = null, Members = [], IsHeard = true })!.Value.Item2);

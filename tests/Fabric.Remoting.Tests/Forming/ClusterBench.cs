@@ -59,5 +59,7 @@ public abstract class ClusterBench : IAsyncLifetime
     }
 
     internal string Story(TestAgent[] agents) => string.Join("\n",
-        agents.Select(a => $"{a.Node} {a.Cluster.Status.Epoch} at seat {a.Cluster.Status.Seat}: {a.View}").Concat(Reports));
+        agents.Select(a => $"{a.Node} {a.Cluster.Status.Epoch} at seat {a.Cluster.Status.Seat}, "
+            + $"heard: {a.Cluster.IsHeard}, hears {a.Cluster.Heard?.Count}: {a.View}")
+            .Concat(Reports));
 }

@@ -121,7 +121,7 @@ public sealed class RunningClusterTests : ClusterBench
             Enumerable.Range(1, 4).Select(n => StartAsync($"node-{n}", seats: 4, system: Following(n <= 2 ? "node-1" : "node-3"))));
         await AssertOneAsync(agents);
         Network.Cut([.. agents[..2].Select(a => a.Port)]);
-        await Wait.UntilAsync(() => Reports.Any(r => r.Contains("has come apart", StringComparison.Ordinal)), () => Story(agents));
+        await Wait.UntilAsync(() => Reports.Any(r => r.Contains("has split", StringComparison.Ordinal)), () => Story(agents));
         Network.Heal();
 
         await AssertOneAsync(agents);

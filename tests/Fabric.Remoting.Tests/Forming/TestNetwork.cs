@@ -8,7 +8,7 @@ internal sealed class TestNetwork
 {
     private readonly Lock _gate = new();
     private readonly List<(int From, int To, Stream Stream)> _open = [];
-    private HashSet<int> _island = [];
+    private Func<int, int, bool> _isCut = (_, _) => false;
 
     /// <param name="from">The calling agent's own port.</param>
     public async ValueTask<Stream> DialAsync(int from, IPEndPoint to, CancellationToken cancellationToken)
@@ -31,12 +31,15 @@ internal sealed class TestNetwork
     }
 
     /// <summary>These ports and all others no longer reach each other.</summary>
-    public void Cut(params int[] island)
+    public void Cut(params int[] island) => Block((from, to) => island.Contains(from) != island.Contains(to));
+
+    /// <summary>Ends and refuses the connections from one port to another that match.</summary>
+    public void Block(Func<int, int, bool> isCut)
     {
         lock (_gate)
         {
-            _island = [.. island];
-            foreach (var (_, _, stream) in _open.Where(c => _island.Contains(c.From) != _island.Contains(c.To)))
+            _isCut = isCut;
+            foreach (var (_, _, stream) in _open.Where(c => isCut(c.From, c.To)))
                 stream.Dispose();
         }
     }
@@ -64,7 +67,7 @@ internal sealed class TestNetwork
     {
         lock (_gate)
         {
-            if (_island.Contains(from) != _island.Contains(to))
+            if (_isCut(from, to))
                 throw new SocketException((int)SocketError.HostUnreachable);
         }
     }

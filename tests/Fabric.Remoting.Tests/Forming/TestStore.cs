@@ -24,6 +24,9 @@ internal sealed class TestStore(IClusterStore store) : IClusterStore
         }
     }
 
+    /// <summary>Why writes are refused, as by an admission webhook; or null.</summary>
+    public string? Refusal { get; set; }
+
     /// <summary>Awaited after this agent has founded a cluster, and before it knows.</summary>
     public Task AfterFounding { get; init; } = Task.CompletedTask;
 
@@ -33,8 +36,8 @@ internal sealed class TestStore(IClusterStore store) : IClusterStore
     public async ValueTask<LeaseOutcome> PutLeaseAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
         CancellationToken cancellationToken)
     {
-        if (IsAway)
-            return new LeaseOutcome.Unknown("away");
+        if (IsAway || Refusal is not null)
+            return new LeaseOutcome.Unknown(Refusal ?? "away");
         var outcome = await store.PutLeaseAsync(name, value, duration, expectedVersion, cancellationToken);
         if (name == FoundingRecord.LeaseName && outcome is LeaseOutcome.Done)
         {

@@ -1,0 +1,64 @@
+using System.Collections.Frozen;
+using Fabric.Actors;
+using Fabric.Cluster;
+
+namespace Fabric.Remoting;
+
+/// <summary>Runs an agent without a member slot: it is a cluster client, and polls the store for a free slot.</summary>
+internal sealed class ClientMode(ClusterContext context)
+{
+    private FrozenDictionary<string, (long Number, long Since)> _renewals = FrozenDictionary<string, (long, long)>.Empty;
+
+    /// <summary>Returns when the agent has taken a slot, or its actor system has terminated.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await using var system = await context.StartSystemAsync(slot: null, cancellationToken);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var connected = context.ConnectAsClientAsync(system.System, end.Token);
+        try
+        {
+            while (!system.System.WhenTerminated.IsCompleted && !await PollAsync(system, cancellationToken))
+            {
+                // Without the address of any member, this agent would be cut off until the next poll.
+                var interval = context.Contacts.Current is null ? context.Options.LeaseDuration : context.Options.LookForSeatEvery;
+                await Quiet.Delay(interval, context.Time, cancellationToken);
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await connected;
+            context.Publish(new AgentClusterStatus(null, null, 0, []));
+        }
+    }
+
+    /// <returns>Whether the agent has taken a slot.</returns>
+    private async Task<bool> PollAsync(ClusterSystem system, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var snapshot = await ReadAsync(cancellationToken);
+            // A partition may heal long before the next poll.
+            var status = new AgentClusterStatus(system.System, null, 0, []).With(snapshot, context.Slots, []) with { Waiting = [] };
+            context.StoreFault = null;
+            context.Contacts.Update(status.Members);
+            context.Publish(status);
+            return context.ChooseSlot(snapshot) is { } slot && await slot.WriteAsync(cancellationToken) && slot.IsWritten;
+        }
+        catch (JournalException e)
+        {
+            context.StoreFault = $"the member slots can't be read: {e.Message}";
+            return false;
+        }
+    }
+
+    private async Task<ClusterSnapshot> ReadAsync(CancellationToken cancellationToken)
+    {
+        var (leases, time) = (await context.Store.ReadLeasesAsync(RemotingJson.Prefix, cancellationToken), context.Time);
+        _renewals = leases.ToFrozenDictionary(l => l.Name,
+            l => _renewals.TryGetValue(l.Name, out var last) && last.Number == l.Renewal ? last : (l.Renewal, time.GetTimestamp()), StringComparer.Ordinal);
+        return ClusterSnapshot.Of([.. leases.Select(l => new ObservedLease(l,
+            time.GetElapsedTime(_renewals[l.Name].Since) >= l.Duration ? LeaseLiveness.Expired : LeaseLiveness.Live))]);
+    }
+}

@@ -1,0 +1,83 @@
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Cluster;
+using Fabric.Cluster;
+using AkkaCluster = Akka.Cluster.Cluster;
+
+namespace Fabric.Remoting;
+
+/// <summary>Carries out <see cref="Formation"/> for one actor system: it joins the seed nodes in the store, or founds a cluster.</summary>
+/// <param name="joinsFirstSlot">See <see cref="IncarnationEnd.JoinsFirstSlot"/>.</param>
+internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster, RejoinGate gate, bool joinsFirstSlot)
+{
+    /// <summary>Joining takes seconds. Akka alone would wait forever for seed nodes that are gone.</summary>
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
+
+    private Formation.Step.Join? _join;
+    private long _joinedAt;
+    private long _founded;
+
+    /// <summary>The epoch of the cluster in which the system is up; 0 until then.</summary>
+    public long Epoch { get; private set; }
+
+    /// <summary>Whether Akka has been told to join, and the system is not up yet.</summary>
+    public bool IsJoining => Epoch == 0 && (_join is not null || _founded > 0);
+
+    /// <inheritdoc cref="RejoinGate.Partition"/>
+    public Partition? Partition => gate.Partition;
+
+    /// <returns>Why the system must be replaced, or null.</returns>
+    public async Task<string?> StepAsync(ClusterSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        if (Epoch == 0 && cluster.SelfMember.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
+            Epoch = _founded > 0 ? _founded : EpochOfMembers(snapshot);
+        switch (Formation.Decide(snapshot, context.Options.Node, Epoch, joinsFirstSlot))
+        {
+            case Formation.Step.Leave leave:
+                return $"cluster {leave.Epoch} has replaced cluster {Epoch}: this agent joins it";
+            // Once the old cluster has welcomed a system, Akka ignores further requests to join.
+            case Formation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
+            case Formation.Step.Found when _join is not null:
+                return $"cluster {_join.Epoch} ended before this agent was up in it";
+            case Formation.Step.Join join when _founded == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.Members.SequenceEqual(_join.Members)):
+                gate.Open();
+                (_join, _joinedAt) = (join, context.Time.GetTimestamp());
+                cluster.JoinSeedNodes(join.Members.Select(Address.Parse));
+                break;
+            case Formation.Step.Found found when _founded == 0:
+                await TryFoundAsync(snapshot, found.Epoch, cancellationToken);
+                break;
+            default:
+                break;
+        }
+        if (Epoch > 0 || _join is null || ReachesMember() || context.Time.GetElapsedTime(_joinedAt) <= JoinTimeout)
+            return null;
+        context.Observations.Suspects.Add(snapshot.Seats.Where(s => s.Record?.Address is { } seed && _join.Members.Contains(seed)).Select(s => s.Record!.Node));
+        return $"no seed node of cluster {_join.Epoch} has answered: this agent tries again";
+    }
+
+    private async Task TryFoundAsync(ClusterSnapshot snapshot, long epoch, CancellationToken cancellationToken)
+    {
+        var record = JsonSerializer.SerializeToUtf8Bytes(new FoundingRecord(epoch, context.Options.Node), RemotingJson.Default.FoundingRecord);
+        if (await context.Store.PutLeaseAsync(FoundingRecord.LeaseName, record, context.Options.LeaseDuration, snapshot.FoundingVersion, cancellationToken)
+            is not LeaseOutcome.Done)
+            return;
+        gate.Open();
+        _founded = epoch;
+        context.Report($"this agent founds cluster {epoch}");
+        cluster.Join(cluster.SelfAddress);
+    }
+
+    /// <summary>The seed nodes may have moved to another cluster before they answered, so the epoch comes from the actual members.</summary>
+    private long EpochOfMembers(ClusterSnapshot snapshot)
+    {
+        var members = cluster.State.Members.Select(m => (m.Address.ToString(), m.UniqueAddress.Uid)).ToHashSet();
+        return snapshot.Seats.Select(s => s.Record is { Address: { } address } r && members.Contains((address, r.Uid)) ? r.Epoch : 0).DefaultIfEmpty().Max();
+    }
+
+    private bool ReachesMember()
+    {
+        var state = cluster.State;
+        return state.Members.Except(state.Unreachable).Any(m => m.Status is MemberStatus.Up && m.UniqueAddress != cluster.SelfUniqueAddress);
+    }
+}

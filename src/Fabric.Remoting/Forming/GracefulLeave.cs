@@ -1,0 +1,37 @@
+using Fabric.Cluster;
+
+namespace Fabric.Remoting;
+
+/// <summary>Ends a member's actor system. It leaves the cluster first, which takes seconds, unless no member remains that would notice.</summary>
+internal sealed class GracefulLeave(ClusterContext context, LeaseObserver slots)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    public async Task RunAsync(ClusterSystem system, HeldSlot slot)
+    {
+        // Without an address, it is no seed node, and members that leave at the same time do not wait for it.
+        slot.Record = context.Vacant;
+        using var left = new CancellationTokenSource();
+        var alone = WhenAloneAsync(left.Token);
+        await Task.WhenAll(slot.WriteAsync(CancellationToken.None), system.LeaveAsync(alone));
+        await left.CancelAsync();
+        await alone;
+    }
+
+    private async Task WhenAloneAsync(CancellationToken cancellationToken)
+    {
+        while (HasRemainingMember() && !cancellationToken.IsCancellationRequested)
+            await Quiet.Delay(PollInterval, context.Time, cancellationToken);
+    }
+
+    /// <summary>The store shows that a member is leaving before gossip does.</summary>
+    private bool HasRemainingMember()
+    {
+        var leaving = slots.IsReady
+            ? ClusterSnapshot.Of(slots.Look()).Seats.Where(s => s.Record is { Address: null }).Select(s => s.Record!.Node).ToHashSet(StringComparer.Ordinal)
+            : [];
+        var self = context.Options.Node;
+        return context.Observations.Seen.Any(m =>
+            m.Node != self && m.Status is "joining" or "weaklyup" or "up" && !m.UnreachableFrom.Contains(self) && !leaving.Contains(m.Node));
+    }
+}

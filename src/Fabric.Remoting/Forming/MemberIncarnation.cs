@@ -1,0 +1,85 @@
+using Fabric.Cluster;
+
+namespace Fabric.Remoting;
+
+/// <summary>Supervises one actor system of a member: renews its slot, publishes its status, and decides when it must be replaced.</summary>
+internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem system, HeldSlot slot, LeaseWatcher watcher, ClusterJoiner joiner)
+{
+    /// <summary>Akka publishes MemberUp a moment before its own state shows it, so a joining member polls that state.</summary>
+    private static readonly TimeSpan JoinPollInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly AgentClusterOptions _options = context.Options;
+    private long? _splitSince;
+
+    public async Task<IncarnationEnd> RunAsync(CancellationToken cancellationToken)
+    {
+        slot.Record = context.Vacant with { Address = system.Cluster.SelfAddress.ToString(), Uid = system.Cluster.SelfUniqueAddress.Uid };
+        var status = new AgentClusterStatus(system.System, slot.Number, 0, []).With(ClusterSnapshot.Of(watcher.Observer.Look()), context.Slots, []);
+        context.Contacts.Update(status.Members);
+        context.Publish(status);
+        while (true)
+        {
+            var seen = watcher.Changed.Count;
+            if (system.System.WhenTerminated.IsCompleted)
+                return new IncarnationEnd("this agent was downed, and joins again");
+            if (watcher.Observer.IsReady)
+            {
+                var snapshot = ClusterSnapshot.Of(watcher.Observer.Look());
+                var before = status.Members;
+                status = status.With(snapshot, context.Slots, context.Observations.Seen);
+                // An update restarts the search for a reachable member.
+                if (joiner.Epoch == 0 && !before.SequenceEqual(status.Members))
+                    context.Contacts.Update(status.Members);
+                // While the store refuses writes, all leases look expired.
+                if (slot.Fault is null && await StepAsync(snapshot, cancellationToken) is { } end)
+                    return end;
+            }
+            if (slot.Due == TimeSpan.Zero && !await slot.WriteAsync(cancellationToken))
+                return new IncarnationEnd("another agent has taken this one's member slot") { NeedsOtherSlot = true };
+            if (watcher.Observer.IsReady)
+                context.StoreFault = slot.Fault;
+            // After the write, so that the store shows the agent as up when its status does.
+            context.Publish(status with { Epoch = joiner.Epoch, IsWaiting = joiner.Partition is not null });
+            await watcher.WaitAsync(seen, joiner.IsJoining ? JoinPollInterval : NextDeadline(), cancellationToken);
+        }
+    }
+
+    private async Task<IncarnationEnd?> StepAsync(ClusterSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        if (context.Slots.MovesUp(snapshot, slot.Number, _options.Node))
+            return new IncarnationEnd("a control member's slot is free: this agent takes it") { NeedsOtherSlot = true };
+        if (await joiner.StepAsync(snapshot, cancellationToken) is { } reason)
+            return new IncarnationEnd(reason);
+        if (IsSplitBrain(snapshot))
+            return new IncarnationEnd($"cluster {joiner.Epoch} has split: this agent joins the part with the first member slot") { JoinsFirstSlot = true };
+        // A record that was deleted or rolled back must not wait for the next rare renewal.
+        var isStored = snapshot.Seats.Any(s => s.Number == slot.Number && s.Record?.Uid == slot.Record.Uid);
+        slot.Record = slot.Record with
+        {
+            Epoch = joiner.Epoch,
+            Partition = joiner.Partition,
+            IsRenewedRarely = isStored && context.Slots.MayRenewRarely(snapshot, slot.Number, joiner.Epoch),
+        };
+        return null;
+    }
+
+    /// <summary>Whether another cluster has the same epoch and the first slot. The split brain resolver gets time to down one of them first.</summary>
+    private bool IsSplitBrain(ClusterSnapshot snapshot)
+    {
+        var isElsewhere = Formation.IsElsewhere(snapshot, joiner.Epoch, [.. context.Observations.Seen.Select(m => m.Node)]);
+        _splitSince = isElsewhere ? _splitSince ?? context.Time.GetTimestamp() : null;
+        return _splitSince is { } since && context.Time.GetElapsedTime(since) > _options.LeaseDuration + ClusterSystem.StableAfter(_options.Seats);
+    }
+
+    /// <summary>The time until the slot must be renewed, or another lease expires.</summary>
+    private TimeSpan NextDeadline() => watcher.Observer.NextExpiry() is { } expiry && expiry < slot.Due ? expiry : slot.Due;
+}
+
+/// <summary>Why a member's actor system ends, and what its successor must do.</summary>
+internal sealed record IncarnationEnd(string Reason)
+{
+    public bool NeedsOtherSlot { get; init; }
+
+    /// <summary>After a split brain, any other seed node may belong to the part that this agent has left.</summary>
+    public bool JoinsFirstSlot { get; init; }
+}

@@ -1,0 +1,74 @@
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.Remoting;
+
+/// <summary>Runs an agent that has a member slot. A downed actor system can't join again, so it starts a new incarnation each time.</summary>
+internal sealed class MemberMode(ClusterContext context)
+{
+    private readonly LeaseWatcher _watcher = new(context.Store, RemotingJson.Prefix, context.Time, fault => context.StoreFault = fault);
+
+    /// <summary>Returns if all slots are taken.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        // Leaving needs the watch too, so the caller's token does not end it.
+        using var end = new CancellationTokenSource();
+        var watching = _watcher.RunAsync(end.Token);
+        try
+        {
+            while (await TakeSlotAsync(cancellationToken) is { } slot)
+            {
+                // The next incarnation keeps the slot, so it answers other agents even while the store is unavailable.
+                IncarnationEnd? last = null;
+                while (last is not { NeedsOtherSlot: true })
+                    last = await RunIncarnationAsync(slot, last is { JoinsFirstSlot: true }, cancellationToken);
+            }
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await watching;
+            _watcher.Observer.Lose();
+        }
+    }
+
+    /// <returns>Null if all slots are taken.</returns>
+    private async Task<HeldSlot?> TakeSlotAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(context.Options.LeaseDuration / 3);
+        while (true)
+        {
+            var seen = _watcher.Changed.Count;
+            if (_watcher.Observer.IsReady)
+            {
+                if (context.ChooseSlot(ClusterSnapshot.Of(_watcher.Observer.Look())) is not { } slot)
+                    return null;
+                await slot.WriteAsync(cancellationToken);
+                context.StoreFault = slot.Fault;
+                if (slot.IsWritten)
+                    return slot;
+            }
+            await _watcher.WaitAsync(seen, backoff.Next(), cancellationToken);
+        }
+    }
+
+    private async Task<IncarnationEnd> RunIncarnationAsync(HeldSlot slot, bool joinsFirstSlot, CancellationToken cancellationToken)
+    {
+        await using var system = await context.StartSystemAsync(slot.Number, cancellationToken);
+        _ = system.System.WhenTerminated.ContinueWith(_ => _watcher.Changed.Raise(), TaskScheduler.Default);
+        try
+        {
+            await using var gate = new RejoinGate(context, system.System, slot.Number, _watcher.Changed);
+            var joiner = new ClusterJoiner(context, system.Cluster, gate, joinsFirstSlot);
+            var end = await new MemberIncarnation(context, system, slot, _watcher, joiner).RunAsync(cancellationToken);
+            context.Report(end.Reason);
+            return end;
+        }
+        finally
+        {
+            if (!system.System.WhenTerminated.IsCompleted)
+                await new GracefulLeave(context, _watcher.Observer).RunAsync(system, slot);
+            context.Publish(new AgentClusterStatus(null, slot.Number, 0, []));
+        }
+    }
+}
