@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
+using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
@@ -30,6 +31,8 @@ public sealed class NodeNetworkReporter(
     /// <summary>The shorter one is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2), LookEveryUntilReady = TimeSpan.FromSeconds(0.5);
 
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Informer<NodeNetworkObject, NodeNetworkObject> _stored = new(api, NodeNetworkObject.Resource,
         new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log.Warn, jitter);
 
@@ -38,9 +41,35 @@ public sealed class NodeNetworkReporter(
     private string? _answered;
     private string? _trouble;
 
-    /// <summary>Keeps the object up to date until cancelled.</summary>
-    public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [_stored.RunAsync(term), ReportAsync(term)], cancellationToken);
+    /// <summary>Keeps the object up to date until cancelled, and then marks the agent as stopped.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await TaskGroup.RunAsync(term => [_stored.RunAsync(term), ReportAsync(term)], cancellationToken);
+        }
+        finally
+        {
+            if (_written is { } last)
+                await ReportStopAsync(last);
+        }
+    }
+
+    /// <summary>The leader marks stopped agents too, but there is no leader when all agents stop.</summary>
+    private async Task ReportStopAsync(NodeNetworkStatus last)
+    {
+        var now = time.GetUtcNow();
+        var stopped = AgentAbsence.Condition(new AbsentAgent(MemberState.Down, "its agent has stopped", now));
+        using var deadline = new CancellationTokenSource(StopTimeout, time);
+        try
+        {
+            await PatchAsync(last with { Conditions = [stopped, .. last.Conditions.Where(c => c.Type != stopped.Type)], LastUpdated = now }, deadline.Token);
+        }
+        catch (Exception e) when (e is KubernetesException or OperationCanceledException)
+        {
+            log.Info($"this node's NodeNetwork was not marked as stopped: {(e is KubernetesException ? e.Message : "the API server does not answer")}");
+        }
+    }
 
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
@@ -54,7 +83,7 @@ public sealed class NodeNetworkReporter(
             var status = NodeNetworkReport.Of(now, node, mark?.Status ?? _written);
             var earned = time.GetElapsedTime(writtenAt) / WriteEvery;
             var isDue = _written is null || (credit + earned >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
-                || (earned >= 1 && (mark is not null || !NodeNetworkReport.SaysTheSame(status, _written)));
+                || (earned >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.SaysTheSame(status, _written)));
             if (!isDue)
             {
                 await Task.Delay(now.Readiness.IsReady ? LookEvery : LookEveryUntilReady, time, cancellationToken);
@@ -72,6 +101,11 @@ public sealed class NodeNetworkReporter(
 
         static IEnumerable<(string, string)> StatusesOf(NodeNetworkStatus status) => status.Conditions.Select(c => (c.Type, c.Status));
     }
+
+    /// <summary>Whether the object was deleted, or restored from a backup, since the last write.</summary>
+    /// <remarks>Only the time is compared, because an older CustomResourceDefinition may prune other fields.</remarks>
+    private bool IsOutdated() => _stored.HasSynced
+        && _stored.Objects.Values.FirstOrDefault()?.Status?.LastUpdated.ToUnixTimeSeconds() != _written?.LastUpdated.ToUnixTimeSeconds();
 
     private async Task<bool> TryWriteAsync(NodeNetworkStatus status, CancellationToken cancellationToken)
     {
@@ -94,20 +128,25 @@ public sealed class NodeNetworkReporter(
 
     private async Task WriteAsync(NodeNetworkStatus status, CancellationToken cancellationToken)
     {
+        try
+        {
+            await PatchAsync(status, cancellationToken);
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+        {
+            await CreateAsync(cancellationToken);
+            await PatchAsync(status, cancellationToken);
+        }
+    }
+
+    private async Task PatchAsync(NodeNetworkStatus status, CancellationToken cancellationToken)
+    {
         var patch = new ApiPatch.Merge(System.Text.Encoding.UTF8.GetBytes(new JsonObject
         {
             ["status"] = JsonSerializer.SerializeToNode(
                 new NodeNetworkObject(new ObjectMeta(), status), NodeNetworkObject.Resource.Json)!["status"]!.DeepClone(),
         }.ToJsonString()));
-        try
-        {
-            await api.PatchAsync(NodeNetworkObject.Resource, null, node.Options.NodeName.Value, patch, "status", cancellationToken);
-        }
-        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
-        {
-            await CreateAsync(cancellationToken);
-            await api.PatchAsync(NodeNetworkObject.Resource, null, node.Options.NodeName.Value, patch, "status", cancellationToken);
-        }
+        await api.PatchAsync(NodeNetworkObject.Resource, null, node.Options.NodeName.Value, patch, "status", cancellationToken);
     }
 
     private async Task CreateAsync(CancellationToken cancellationToken)

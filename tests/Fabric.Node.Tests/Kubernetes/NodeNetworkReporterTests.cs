@@ -12,6 +12,31 @@ namespace Fabric.Node.Tests.Kubernetes;
 public sealed class NodeNetworkReporterTests
 {
     [Fact]
+    public void A_deleted_NodeNetwork_returns_and_is_not_ready_after_the_last_agent_has_stopped() => SimulatedLoop.Run(async time =>
+    {
+        var api = new ObservedApi(time);
+        api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
+        await api.MakeNodeAsync("node-a");
+        var node = SampleOptions.Parameters("node-a");
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log);
+        using var ending = new CancellationTokenSource();
+        Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
+        await Task.Delay(TimeSpan.FromMinutes(1), time);
+
+        await api.Api.DeleteAsync(NodeNetworkObject.Resource, null, "node-a", null, default);
+        await Task.Delay(TimeSpan.FromSeconds(5), time);
+        Assert.Equal(("True", "PodsAttach"), await ReadyAsync());
+
+        ending.Cancel();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(work));
+        Assert.Equal(("False", "AgentStopped"), await ReadyAsync());
+
+        async Task<(string, string?)> ReadyAsync() => (await api.Api.GetAsync(NodeNetworkObject.Resource, null, "node-a", default))
+            .Status!.Conditions.Where(c => c.Type == "Ready").Select(c => (c.Status, c.Reason)).Single();
+    }, TimeSpan.FromMinutes(10));
+
+    [Fact]
     public void A_NodeNetwork_that_a_quota_declined_is_made_later() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
