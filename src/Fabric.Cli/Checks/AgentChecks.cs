@@ -27,12 +27,12 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
     /// <summary>Where a node's agent listens for the others; null if it doesn't, or has not said.</summary>
     public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_answers.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
 
-    public async Task<List<CheckResult>> RunAsync(IEnumerable<ClusterNode> all, CancellationToken cancellationToken)
+    /// <param name="checksOptions">Whether the running options count. Those of an upgrade may be their correction.</param>
+    public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> all, bool checksOptions, CancellationToken cancellationToken)
     {
         ClusterNode[] nodes = [.. all.Where(node => node is { Agent: not null, IsSilent: false })];
-        if (nodes.Length == 0)
-            return [];
-        var reported = await WaitAsync(nodes, cancellationToken);
+        if (await WaitAsync(nodes, cancellationToken) is not { } reported)
+            return nodes.Length == 0 ? [] : [CheckResult.Skip(Name, "the API server does not serve NodeNetworks")];
         var errors = new ConcurrentDictionary<string, string>();
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(nodes, parallel, async (node, token) =>
@@ -47,6 +47,16 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         List<CheckResult> results = [.. nodes.Select(node =>
             Evaluate(node, reported.GetValueOrDefault(node.Name), _answers.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];
         _ready.UnionWith(results.Where(result => result.Status != CheckStatus.Failed).Select(result => result.Node!));
+        results.AddRange(
+            from node in all
+            where node is { Agent: null, IsSilent: false } && ConditionOf(reported.GetValueOrDefault(node.Name), "Ready")?.Status == "True"
+            select CheckResult.Warn(Name, "the node has no agent pod, so its NodeNetwork is out of date",
+                $"kubectl describe -n {AgentPods.Namespace} daemonset/fabric-node") with { Node = node.Name });
+        results.AddRange(
+            from node in nodes
+            let accepted = ConditionOf(reported.GetValueOrDefault(node.Name), "OptionsAccepted")
+            where checksOptions && accepted?.Status == "False"
+            select CheckResult.Fail("options", $"{accepted.Message}", null) with { Node = node.Name });
         return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => OfFeatures(node, reported[node]!))];
     }
 
@@ -61,19 +71,18 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
     private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusAnswer? answer, string? error)
     {
         var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.Agent}", ConditionOf(reported, "Ready"));
-        var ports = answer?.Remoting is { } remoting ? $"allow TCP port {remoting.Address.Split(':')[^1]} between all nodes; " : "";
         var result = answer switch
         {
             null => CheckResult.Fail(Name, $"it does not answer: {error}", logs),
             { Cluster: { Reachable: false } cluster } => CheckResult.Fail(Name,
-                $"it can't reach {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")}"
+                $"its requests to {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")} fail"
                 + string.Concat(answer.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
             { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", answer.Readiness.Reasons)}", logs),
             _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "the agent has written none"}", logs),
-            { Remoting.Unreachable: [var peer, ..] unreachable } =>
-                CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", $"{ports}kubectl fabric members"),
             _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } alone =>
-                CheckResult.Warn(Name, $"{alone.Message}", $"{ports}kubectl fabric members"),
+                CheckResult.Warn(Name, $"{alone.Message}", "kubectl fabric members"),
+            { Remoting.Unreachable: [var peer, ..] unreachable } =>
+                CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", "kubectl fabric members"),
             _ when reported!.FailingPeers is [var peer, ..] =>
                 CheckResult.Warn(Name, $"{reported.Peers.Failing} of its peers are failing, such as {peer.Node}: {peer.Reason}", "kubectl fabric members"),
             _ => CheckResult.Pass(Name, $"ready, version {answer.Version}"),
@@ -81,12 +90,26 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         return result with { Node = node.Name };
     }
 
-    private async Task<Dictionary<string, NodeNetworkStatus?>> WaitAsync(ClusterNode[] nodes, CancellationToken cancellationToken)
+    /// <returns>Null if the CustomResourceDefinition is missing.</returns>
+    private async Task<Dictionary<string, NodeNetworkStatus?>?> ReadAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken))
+                .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+        {
+            return null;
+        }
+    }
+
+    private async Task<Dictionary<string, NodeNetworkStatus?>?> WaitAsync(ClusterNode[] nodes, CancellationToken cancellationToken)
     {
         for (var waited = TimeSpan.Zero; ; waited += s_pollInterval)
         {
-            var statuses = (await api.ListAsync(NodeNetworkObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken))
-                .Items.ToDictionary(o => o.Metadata.Name!, o => o.Status);
+            if (await ReadAsync(cancellationToken) is not { } statuses)
+                return null;
             if (nodes.All(node => ConditionOf(statuses.GetValueOrDefault(node.Name), "Ready")?.Status == "True") || waited >= s_timeout)
                 return statuses;
             if (waited == TimeSpan.Zero)

@@ -74,7 +74,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
         var sizing = new SizingChecks(named.Length == 0 ? all : await ClusterNode.ListAsync(api, [], cancellationToken));
         results.AddRange(sizing.Resources(installation.Resources));
-        results.AddRange(await agents.RunAsync(nodes, cancellationToken));
+        results.AddRange(await agents.RunAsync(nodes, checksOptions: !isUpgrade, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
         var upgrade = new UpgradeChecks(run);
         // Without CIDRs the options are incomplete.

@@ -25,7 +25,7 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
         Installation installation, ImmutableArray<ClusterNode> nodes, CancellationToken cancellationToken)
     {
         var versions = VersionChecks.RunAsync(api, nodes, usesHelm: installation.UsesHelm, cancellationToken);
-        var (detecting, others) = (new ClusterCidrDetector(api).DetectAsync(cancellationToken), OtherPluginsAsync(cancellationToken));
+        var (detecting, others) = (new ClusterCidrDetector(api).DetectAsync(cancellationToken), InstalledObjectsAsync(installation, cancellationToken));
         await Task.WhenAll(versions, detecting, others);
         var (results, detected) = (await versions, await detecting);
         foreach (var name in ClusterCidrDetector.Options)
@@ -69,11 +69,26 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
     private static bool Covers(string outer, IEnumerable<string> inner) => inner.All(text => Cidr.TryParse(text, null, out var cidr)
         && outer.Split(',', StringSplitOptions.TrimEntries).Any(o => Cidr.TryParse(o, null, out var wide) && wide.Contains(cidr)));
 
-    private async Task<CheckResult[]> OtherPluginsAsync(CancellationToken cancellationToken)
+    /// <summary>Reports the missing CustomResourceDefinitions that every release needs.</summary>
+    internal static CheckResult[] Definitions(IReadOnlyDictionary<string, string> options, IEnumerable<string?> present)
     {
-        const string Name = "other-plugins";
+        string[] store = options.GetValueOrDefault("cluster-store", "").StartsWith("kubernetes", StringComparison.Ordinal)
+            ? ["journals", "journalsegments", "journalsnapshots"] : [];
+        var missing = string.Join(", ", store.Append("nodenetworks").Select(plural => $"{plural}.fabric.cni.dev").Except(present));
+        return missing.Length == 0 ? []
+            : [CheckResult.Fail("custom-resources", $"CustomResourceDefinitions are missing: {missing}", "run helm upgrade, or apply Fabric's manifest again")];
+    }
+
+    private async Task<CheckResult[]> InstalledObjectsAsync(Installation installation, CancellationToken cancellationToken)
+    {
         var names = (await kubectl.ReadAsync(["get", "daemonsets,customresourcedefinitions", "-A", "-o", "name"], cancellationToken)).Split('\n')
             .Select(Path.GetFileName).ToList();
+        return [.. installation.IsInstalled ? Definitions(installation.Options, names) : [], .. await OtherPluginsAsync(names, cancellationToken)];
+    }
+
+    private async Task<CheckResult[]> OtherPluginsAsync(List<string?> names, CancellationToken cancellationToken)
+    {
+        const string Name = "other-plugins";
         List<CheckResult> results = [.. names.Intersect(s_otherPlugins).Select(name =>
             CheckResult.Warn(Name, $"the DaemonSet {name} belongs to another network plugin", "remove it, or follow docs/guides/migration.md"))];
         foreach (var kind in names.Where(name => name!.Contains("networkpolicies.", StringComparison.Ordinal) && s_otherPolicyGroups.Any(name.EndsWith)))

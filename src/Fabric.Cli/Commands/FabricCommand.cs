@@ -8,6 +8,7 @@ using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.Cli;
@@ -32,7 +33,7 @@ internal static class FabricCommand
             await Console.Error.WriteLineAsync($"fabric: {e.Message}");
             return e.ExitCode;
         }
-        catch (Exception e) when (e is HistoryException or JournalException)
+        catch (Exception e) when (e is HistoryException or JournalException or KubernetesException)
         {
             await Console.Error.WriteLineAsync($"fabric: {e.Message}");
             return e is HistoryException { IsSilence: true } ? ExitCode.Unreachable : ExitCode.Wrong;

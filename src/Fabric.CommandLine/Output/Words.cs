@@ -63,6 +63,6 @@ public static class Words
 
     public static string Cluster(ClusterAnswer? c, DateTimeOffset at) => c is null
         ? "no cluster store"
-        : $"{c.Store} {(c.Reachable ? "reachable" : "UNREACHABLE")}, last contact {Time(c.LastContact, at)}, "
+        : $"{c.Store} {(c.Reachable ? "reachable, last contact" : "FAILING, last successful request")} {Time(c.LastContact, at)}, "
             + $"singleton on {c.Singleton?.Value ?? "unknown"}";
 }

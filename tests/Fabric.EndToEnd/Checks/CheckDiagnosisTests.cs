@@ -52,10 +52,10 @@ public sealed class CheckDiagnosisTests(GuideLab lab) : IClassFixture<GuideLab>
         {
             lab.Nodes[1].Namespace.Run("sh", "-ec", $"ss -Htnp dport = {lab.Cluster.Port} | awk '/fabric-node/ {{ sub(/.*:/, \"\", $4); print $4 }}' | "
                 + "while read -r port; do nft add rule inet planted planted tcp sport \"$port\" reject with tcp reset; done");
-            LabWait.Until(() => manual.Shell("kubectl fabric --node node2 status || true").Contains("UNREACHABLE", StringComparison.Ordinal),
+            LabWait.Until(() => manual.Shell("kubectl fabric --node node2 status || true").Contains("FAILING", StringComparison.Ordinal),
                 "the agent has lost the API server", s_timeout);
             var problems = Problems(Check("--nodes node2"));
-            Assert.Contains(problems, problem => problem.StartsWith("agents failed it can't reach the API server", StringComparison.Ordinal));
+            Assert.Contains(problems, problem => problem.StartsWith("agents failed its requests to the API server fail", StringComparison.Ordinal));
             Assert.Contains(problems, problem => problem.StartsWith("api-server failed the node can't connect to https://", StringComparison.Ordinal));
         });
 
