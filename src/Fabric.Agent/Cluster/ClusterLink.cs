@@ -73,6 +73,9 @@ public sealed class ClusterLink(
         _part?.Publish(interfaces);
     }
 
+    /// <summary>The cluster's overlay; null until the mesh has been read.</summary>
+    public OverlaySettings? Overlay => _mesh?.State?.Opened is { } mesh ? OverlaySettings.Of(mesh) : null;
+
     /// <summary>The last known leader.</summary>
     public NodeName? Singleton => _members?.State?.Singleton?.Node;
 
@@ -111,7 +114,7 @@ public sealed class ClusterLink(
         if (_interfaces is { } interfaces)
             _part.Publish(interfaces);
         var level = new JournalLevel(here.Fold.Journal, time, log);
-        _mesh = new MeshFollower(node, here.Host, here.Fold, log);
+        _mesh = new MeshFollower(node, here.Host, here.Fold);
         _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, log);
         _members = new MembershipFollower(node, here.Standing, _part, level);
         _networks = new NetworksFollower(node);
@@ -160,8 +163,6 @@ public sealed class ClusterLink(
             conditions.Add($"the cluster store: {fault}");
         if (kubernetes?.Fault is { } silence)
             conditions.Add($"the Kubernetes API: {silence}");
-        if (_mesh?.Mismatch is { } mismatch)
-            conditions.Add(mismatch);
         if (_podCidrs?.Unused is { IsEmpty: false } unused)
             conditions.Add($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster");
         conditions.AddRange(_part?.Singletons?.Faults ?? []);

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -11,7 +10,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Keeps a tunnel to every other node of a network's mesh, and to no other.</summary>
 /// <param name="joined">The virtual network; null for the default one.</param>
-public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, AgentLog log, FollowedNetwork? joined = null)
+public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, FollowedNetwork? joined = null)
     : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni),
         inUse: state => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network))
 {
@@ -32,9 +31,6 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     public FollowedNetwork? Joined => joined;
 
     private Vni? RoutedVni => joined is { IsRouted: true } ? joined.Vni : null;
-
-    /// <summary>How this node's options differ from the mesh, or null.</summary>
-    public string? Mismatch { get; private set; }
 
     /// <summary>
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
@@ -109,7 +105,6 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
 
     protected override Task ActAsync(VtepMesh.State state)
     {
-        Compare(state.Opened);
         _wake.Set();
         return Task.CompletedTask;
     }
@@ -122,24 +117,6 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> OfMembers(
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));
-
-    /// <summary>
-    /// Reports options that differ from the mesh's. The node stays ready, because pods can still be attached (CNI SPEC 1.1, STATUS).
-    /// </summary>
-    private void Compare(MeshEvent.MeshOpened? opened)
-    {
-        var options = node.Options;
-        // A virtual network gets its VNI from the cluster, and shares the other settings with the default network.
-        var mismatch = opened is null || joined is not null
-            || (opened.Vni, opened.Overlay, opened.OverlayPort) == (options.Vni, options.Overlay, options.OverlayPort)
-            ? null
-            : $"the mesh uses {opened.Overlay.ToString().ToLowerInvariant()} port {opened.OverlayPort} with VNI {opened.Vni}, and "
-                + $"this node's options say {options.Overlay.ToString().ToLowerInvariant()} port {options.OverlayPort} with VNI {options.Vni}; "
-                + "pods here reach no other node: correct --overlay, --overlay-port or --vni";
-        if (mismatch is not null && mismatch != Mismatch)
-            log.Error(mismatch, null);
-        Mismatch = mismatch;
-    }
 
     private sealed record Change(NodeName Peer, Tunnel.Command Command, Causation? Cause);
 }

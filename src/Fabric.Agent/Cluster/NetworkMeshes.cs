@@ -83,7 +83,7 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
                 continue;
             if (there.Run is not null)
                 await EndAsync(id);
-            var follower = new MeshFollower(node, host, fold, context.Log, network);
+            var follower = new MeshFollower(node, host, fold, network);
             var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             _running[id] = (follower, end, GuardAsync(follower.RunAsync(context, end.Token), end.Token));
         }

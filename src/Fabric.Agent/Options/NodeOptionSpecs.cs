@@ -37,6 +37,8 @@ public static class NodeOptionSpecs
             { IsForUninstall = true },
         new("startup-taint", "KEY", "A taint that the agent removes from its Node object when pods can be attached.", ""),
         new("vni", "N", "The VNI of the default network, 1–16777215.", "1"),
+        new("confirm-change", "NAME=VALUE[,…]",
+            "New values of overlay, overlay-port, vni, bridge or datapath-type to apply although they interrupt pod traffic.", ""),
         new("mtu", "auto|N", "The pods' MTU in bytes.", "auto", "auto: the path MTU, with --routing-mode tunnel minus the encapsulation"),
         new("bridge", "NAME", "The bridge that Fabric creates and manages alone.", "br-fabric"),
         new("ovs-db", "unix:PATH", "The socket of Open vSwitch's database.", "unix:/var/run/openvswitch/db.sock") { IsForUninstall = true },

@@ -44,6 +44,9 @@ public sealed record NodeOptions
     /// <summary>0 for GRE, which has none.</summary>
     public required int OverlayPort { get; init; }
 
+    /// <summary>The disruptive changes that the operator intends, each as NAME=VALUE (<see cref="OptionReview"/>).</summary>
+    public ImmutableHashSet<string> ConfirmedChanges { get; init; } = [];
+
     public required ImmutableArray<Cidr> ServiceCidrs { get; init; }
 
     public required ImmutableArray<Cidr> NoMasqueradeCidrs { get; init; }

@@ -33,6 +33,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             UnderlayAddresses = _values.Addresses("underlay-address"),
             Overlay = overlay,
             OverlayPort = OverlayPort(overlay),
+            ConfirmedChanges = ConfirmedChanges(),
             ServiceCidrs = _values.Cidrs("service-cidr", required: false),
             NoMasqueradeCidrs = _values.Cidrs("no-masquerade-cidr", required: false),
             Kubernetes = Kubernetes(store),
@@ -207,7 +208,15 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                 errors.Add($"{raw.Source("overlay-port")}: GRE has no port");
             return 0;
         }
-        return raw.Text("overlay-port") is null ? overlay == OverlayKind.Geneve ? 6081 : 4789 : _values.Number("overlay-port", 1, 65_535);
+        return raw.Text("overlay-port") is null ? OverlaySettings.DefaultPort(overlay) : _values.Number("overlay-port", 1, 65_535);
+    }
+
+    private ImmutableHashSet<string> ConfirmedChanges()
+    {
+        var changes = raw.Text("confirm-change")!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        foreach (var change in changes.Where(c => c.Split('=') is not [var name, [_, ..]] || !OptionReview.Confirmable.Contains(name)))
+            _values.Fail("confirm-change", $"'{change}' is not NAME=VALUE with one of the names {string.Join(", ", OptionReview.Confirmable)}");
+        return changes.ToImmutableHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
     private string OvsDb()

@@ -19,7 +19,10 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
     public async Task<TimeSpan?> SyncAsync(Func<string, ImmutableArray<Cidr>> cidrsOf, long sequenceNr, CancellationToken cancellationToken,
         Func<Member, ImmutableArray<IpAddress>>? addressesOf = null)
     {
-        var opened = await _mesh.AskAsync(open, cancellationToken);
+        // A virtual network shares the default network's tunnel port, so its mesh follows a change of the overlay.
+        var common = term.Entities.Mesh(VtepMesh.Id(term.Settings.Meshes[0].Network));
+        var follows = common.Id != _mesh.Id && common.State.Opened is { } shared && (shared.Overlay, shared.OverlayPort) == (open.Overlay, open.OverlayPort);
+        var opened = await _mesh.AskAsync(open with { Replaces = follows }, cancellationToken);
         if (opened is not AskResult.Replied)
         {
             var failed = term.Failed(opened);

@@ -23,7 +23,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
     public static PersistenceId Id(string network) => new(PersistenceKind, network);
 
     /// <summary>
-    /// The id of a virtual network's mesh. It contains the VNI, because a mesh is opened only once and a deleted network's name may be used again. No
+    /// The id of a virtual network's mesh. It contains the VNI, because a deleted network's name may be used again. No
     /// cluster's name holds the '@'.
     /// </summary>
     public static PersistenceId Id(NetworkName network, Vni vni) => new(PersistenceKind, $"{network}@{vni}");
@@ -34,7 +34,11 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
         {
         }
 
-        public sealed record Open(string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : Command;
+        public sealed record Open(string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : Command
+        {
+            /// <summary>Whether an open mesh takes these settings too. Its members stay.</summary>
+            public bool Replaces { get; init; }
+        }
 
         /// <summary>All members, and the number of the last <c>podcidr</c> event that their CIDRs come from.</summary>
         public sealed record Sync(ImmutableArray<MeshMember> Members, long PodCidrsSequenceNr) : Command;
@@ -103,7 +107,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
     private static Decision Open(State state, Command.Open open)
     {
         var wanted = new MeshEvent.MeshOpened(open.Network, open.Vni, open.Overlay, open.OverlayPort);
-        if (state.Opened is null)
+        if (state.Opened is null || open.Replaces && state.Opened != wanted)
             return Decision.AcceptAndReply(new Reply.Opened(), wanted);
         return state.Opened == wanted
             ? Decision.AcceptAndReply(new Reply.Opened())

@@ -51,12 +51,12 @@ public sealed partial class Agent
     }
 
     private async Task<NodeParameters> ParametersAsync(
-        StateDirectory directory, IKubernetesApi? api, ImmutableArray<IpAddress> peers, CancellationToken cancellationToken)
+        NodeOptions effective, StateDirectory directory, IKubernetesApi? api, ImmutableArray<IpAddress> peers, CancellationToken cancellationToken)
     {
         var vteps = await VtepsAsync(directory, api, cancellationToken);
-        var withAddresses = options with { UnderlayAddresses = vteps };
+        var withAddresses = effective with { UnderlayAddresses = vteps };
         var (narrowest, widest, _) = Underlay.Mtu(vteps, peers);
-        var mtu = new PodMtu(options, vteps);
+        var mtu = new PodMtu(effective, vteps);
         if (mtu.Through(widest.MtuBytes) is var max && options.MtuBytes > max)
             throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would vanish");
         return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.InTunnel(narrowest.MtuBytes),

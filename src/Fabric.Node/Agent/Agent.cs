@@ -24,6 +24,7 @@ namespace Fabric.Node.Agent;
 public sealed partial class Agent(NodeOptions options, string version, AgentLog log, TimeProvider time)
 {
     private bool _beginsAnew;
+    private ClusterFacts? _approval;
 
     /// <summary>Runs until cancelled.</summary>
     /// <remarks>
@@ -78,10 +79,13 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
             return e;
         }
         var compared = api is null ? Task.CompletedTask : ClusterChange.CompareKubernetesAsync(api, directory, time, log, cancellationToken);
-        var node = await ParametersAsync(directory, api, VtepsOf(fold.State), cancellationToken);
+        var guard = new OptionGuard(options, fold, api, time, log);
+        var effective = await guard.ReviewAsync(_approval, cancellationToken);
+        var node = await ParametersAsync(effective, directory, api, VtepsOf(fold.State), cancellationToken);
         await compared;
         ClusterChange.RefuseRename(node, fold.State);
-        await using var services = Services(loop, directory, api, journal, fold, node);
+        await using var services = Services(effective, loop, directory, api, journal, fold, node)
+            .AddSingleton(guard).AddStatus<OptionGuard>().BuildServiceProvider();
         var core = services.GetRequiredService<NodeCore>();
         await core.LoadAsync(cancellationToken);
         var (underlay, remoting) = (services.GetRequiredService<UnderlayWatch>(), services.GetService<AgentRemoting>());
@@ -100,7 +104,8 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         Task[] work =
         [
             core.RunAsync(replaced, recovered.SetResult, term.Token),
-            AfterAsync(recovered.Task, WatchUnderlayAsync, term.Token),
+            AfterAsync(recovered.Task, () => RestartAfterAsync(underlay.RunAsync(() => VtepsOf(fold.State), term.Token)), term.Token),
+            RestartAfterAsync(guard.RunAsync(services.GetRequiredService<ClusterLink>(), term.Token)),
             .. remoting is null ? Array.Empty<Task>() : [MeetOthersAsync(remoting)],
             Task.Run(() => listener.RunAsync(term.Token), CancellationToken.None),
         ];
@@ -114,22 +119,24 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
                 await Task.Run(() => others.RunAsync(endpoints.Questions, leave.Token, term.Token), CancellationToken.None);
         }
 
-        async Task WatchUnderlayAsync()
+        async Task RestartAfterAsync(Task change)
         {
-            await underlay.RunAsync(() => VtepsOf(fold.State), term.Token);
+            await change;
             services.GetRequiredService<PodCidrReconciler>().ComesBack = true;
             if (remoting is null || !node.Vteps.All(Underlay.IsOwn))
                 return;
-            // Only the MTU has changed, and the others are still reached.
+            // The node still has its address, so it can leave the Akka cluster gracefully.
             leave.Cancel();
             await Task.Delay(Timeout.InfiniteTimeSpan, time, term.Token);
         }
+
+        string? RestartReason() => underlay.Change ?? (guard.Approval is null ? null : "the changed options match the cluster");
 
         Exception? failure = null;
         try
         {
             await TaskGroup.RunAsync(work, term);
-            (_beginsAnew, _named) = (underlay.Change is not null, underlay.Next);
+            (_beginsAnew, _named, _approval) = (RestartReason() is not null, underlay.Next, guard.Approval);
             return null;
         }
         catch (JournalException e) when (e.IsDamage && e.File == Path.GetFullPath(directory.JournalPath))
@@ -149,7 +156,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         }
         finally
         {
-            await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? underlay.Change ?? "asked to");
+            await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? RestartReason() ?? "asked to");
             log.Info("stopped; bridge, ports and flows stay as they are");
         }
     }
@@ -161,15 +168,15 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
     }
 
     /// <summary>Address and MTU are part of everything, so each run has services of its own.</summary>
-    private ServiceProvider Services(
-        EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeFold fold, NodeParameters node)
+    private IServiceCollection Services(
+        NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeFold fold, NodeParameters node)
     {
-        var services = new ServiceCollection().AddSingleton(options).AddSingleton(time).AddSingleton(log).AddSingleton(loop).AddSingleton(node)
+        var services = new ServiceCollection().AddSingleton(effective).AddSingleton(time).AddSingleton(log).AddSingleton(loop).AddSingleton(node)
             .AddSingleton(directory).AddSingleton(journal).AddSingleton(fold)
             .AddSingleton(new AgentIdentity(options.NodeName, directory.Uid, directory.Incarnation, version, time.GetUtcNow()));
         if (api is not null)
             services.AddSingleton(api);
-        return services.AddFeatures(options).AddHostFeatures(options).BuildServiceProvider();
+        return services.AddFeatures(effective).AddHostFeatures(effective);
     }
 
     private StateDirectory OpenStateDirectory()

@@ -53,7 +53,8 @@ internal sealed class AgentEndpoints : IAsyncDisposable
             }
             if (options.HealthAddress is { } healthAddress)
             {
-                var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, readiness.Now, time);
+                var guard = services.GetRequiredService<OptionGuard>();
+                var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.Apply(readiness.Now()), time);
                 endpoints._open.Add(health);
                 await Named("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
             }

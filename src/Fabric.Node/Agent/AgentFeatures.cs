@@ -1,4 +1,5 @@
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Kubernetes;
@@ -41,7 +42,7 @@ public static class AgentFeatures
     /// <summary>Registers what uses the machine only through registered services. The simulation runs this too.</summary>
     internal static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddControlPlane().AddCluster();
+        services.AddControlPlane().AddCluster().AddSingletonController((s, term) => s.Make<OverlayChangeController>(term));
         if (options.Kubernetes is not null)
             services.AddKubernetes();
         foreach (var feature in AgentFeature.All)

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.History;
 using Fabric.Messages;
@@ -29,7 +30,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
             + "Example:\n  fabric-node check --config /etc/fabric/fabric.yaml") { _config, _host, own, peers, installsOvs };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (Read(parsed) is not { } options)
+            if (Read(parsed, out _) is not { } options)
                 return 2;
             var host = HostOf(parsed);
             var network = new NetworkChecks(options, parsed.GetValue(own) ?? [], parsed.GetValue(peers) ?? []);
@@ -55,13 +56,21 @@ public sealed class CheckCommands(string version, TimeProvider time)
             + "fabric check upgrade runs it on each node.\n\nExample:\n  fabric-node dry-run --config /etc/fabric/fabric.yaml") { _config, _host };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (Read(parsed) is not { } options)
+            if (Read(parsed, out var raw) is not { } options)
                 return 2;
             try
             {
                 var journal = Path.Combine(options.StateDir, StateDirectory.JournalName);
                 var found = HostOf(parsed).Find(journal) ?? throw new HistoryException($"there is no journal at {journal}");
-                var report = await new DryRun(options, found, version, time).RunAsync(cancellationToken);
+                var dryRun = new DryRun(options, found, version, time);
+                // Values that a feature reads from the cluster at the agent's start are unknown here.
+                var isComplete = !InstalledFeatures.Of<IStartStep>().Any(step => step.UsesApi(raw));
+                if (isComplete && await dryRun.RefusalsAsync(cancellationToken) is [_, ..] refusals)
+                {
+                    await Console.Error.WriteLineAsync(string.Join('\n', refusals.Select(refusal => $"fabric-node: {refusal}")));
+                    return 2;
+                }
+                var report = await dryRun.RunAsync(cancellationToken);
                 Console.WriteLine(JsonSerializer.Serialize(report, CheckJson.Default.DryRunReport));
                 return 0;
             }
@@ -90,10 +99,10 @@ public sealed class CheckCommands(string version, TimeProvider time)
     private HostTree HostOf(ParseResult parsed) => new(parsed.GetValue(_host)!.TrimEnd('/'));
 
     /// <returns>Null after it has printed what is wrong with them.</returns>
-    private NodeOptions? Read(ParseResult parsed)
+    private NodeOptions? Read(ParseResult parsed, out RawOptions raw)
     {
         var errors = new List<string>();
-        var raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
+        raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
         var options = new NodeOptionsCheck(raw, errors).Run(Environment.MachineName);
         errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
         return options;

@@ -28,6 +28,15 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         };
     }
 
+    /// <summary>Why the agent would refuse the options. <c>fabric check</c> itself compares the Service CIDRs with the API server's.</summary>
+    public async Task<ImmutableArray<string>> RefusalsAsync(CancellationToken cancellationToken)
+    {
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        var state = (await history.StateAsync((EventBound?)null, cancellationToken)).State;
+        var refusals = OptionReview.Of(options, state, new ClusterFacts(ServiceRanges: [])).Refusals;
+        return OptionReview.ClusterCidrFault(options, state) is { } fault ? refusals.Add(fault) : refusals;
+    }
+
     private async Task<DryRunReport> CompareAsync(CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);

@@ -12,6 +12,18 @@ public sealed class VtepMeshTests
     private VtepMesh.State _state = Entity.Evolve(Entity.Initial, new MeshEvent.MeshOpened("default", new Vni(1), OverlayKind.Vxlan, 4789));
 
     [Fact]
+    public void A_confirmed_overlay_replaces_the_settings_once_and_keeps_the_members()
+    {
+        var geneve = Open with { Overlay = OverlayKind.Geneve, Replaces = true };
+        Sync(1, Member("a", 1));
+
+        _state = Entity.Evolve(_state, Assert.Single(Assert.IsType<Decision.Accepted>(Entity.Decide(_state, geneve, At)).Events));
+
+        Assert.Equal((OverlayKind.Geneve, 1), (_state.Opened!.Overlay, _state.Joined.Count));
+        Assert.Empty(Assert.IsType<Decision.Accepted>(Entity.Decide(_state, geneve, At)).Events);
+    }
+
+    [Fact]
     public void A_mesh_is_opened_once_and_other_settings_are_refused_naming_both()
     {
         Assert.Empty(Assert.IsType<Decision.Accepted>(Entity.Decide(_state, Open, At)).Events);

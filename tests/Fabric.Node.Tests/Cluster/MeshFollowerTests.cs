@@ -87,7 +87,7 @@ public sealed class MeshFollowerTests
         var mesh = ClusterActors.Start(store, time, "node-1").Mesh(s_mesh);
         await mesh.AskAsync(new VtepMesh.Command.Open(VtepMesh.DefaultNetwork, new Vni(1), OverlayKind.Vxlan, 4789), default);
         await SyncAsync(mesh, Enumerable.Range(1, existingPeers));
-        var follower = new MeshFollower(node, host, fold, log);
+        var follower = new MeshFollower(node, host, fold);
         var replicas = new ClusterReplicas(store, new MemoryCheckpoints(),
             new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, log.Warn), time, default);
         var context = new FollowContext(

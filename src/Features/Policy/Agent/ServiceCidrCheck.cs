@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using System.Globalization;
+using Fabric.Agent.Kubernetes;
 using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
@@ -28,7 +28,7 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
             var wait = LookEvery;
             try
             {
-                Judge(await ReadAsync(cancellationToken));
+                Judge(await ServiceRanges.ReadAsync(api, cancellationToken));
             }
             catch (KubernetesException)
             {
@@ -48,31 +48,4 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
         if (Fault is not null && Fault != before)
             log.Warn(Fault);
     }
-
-    /// <summary>The Service CIDRs or, if the API does not provide them, the ClusterIP of the <c>kubernetes</c> Service.</summary>
-    private async Task<ImmutableArray<Cidr>> ReadAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            var ranges = await api.ListAsync(ServiceCidrObject.Resource, ObjectQuery.All, 0, null, "0", cancellationToken);
-            if (!ranges.Items.IsEmpty)
-                return [.. ranges.Items.SelectMany(r => ServiceReader.Read(r))];
-        }
-        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Forbidden)
-        {
-            // An API server older than 1.33.
-        }
-        try
-        {
-            var service = await api.GetAsync(ServiceObject.Resource, "default", "kubernetes", cancellationToken);
-            return Cidrs((service.Spec?.ClusterIPs ?? []).Select(ip => ip.Contains(':', StringComparison.Ordinal) ? $"{ip}/128" : $"{ip}/32"));
-        }
-        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Forbidden)
-        {
-            return [];
-        }
-    }
-
-    private static ImmutableArray<Cidr> Cidrs(IEnumerable<string> texts) =>
-        [.. texts.Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
 }

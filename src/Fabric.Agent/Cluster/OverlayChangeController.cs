@@ -1,0 +1,23 @@
+using Fabric.Agent.Options;
+using Fabric.Cluster;
+using Fabric.Datapath.Reconcile;
+
+namespace Fabric.Agent.Cluster;
+
+/// <summary>Records the leader's overlay as the cluster's, if its options confirm the change or it is the only node.</summary>
+internal sealed class OverlayChangeController(SingletonTerm term, NodeParameters node, NodeFold fold) : ISingletonController
+{
+    public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);
+
+    public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
+    {
+        var (mesh, options) = (term.Entities.Mesh(VtepMesh.Id(node.Network)), node.Options);
+        if (mesh.State.Opened is not { } opened || OverlaySettings.Of(opened) == OverlaySettings.Of(options))
+            return null;
+        var isAlone = fold.State.Tunnels.IsEmpty && mesh.State.Joined.Keys.All(member => member == options.NodeName);
+        if (!isAlone && OptionReview.OverlayFault(options, OverlaySettings.Of(opened)) is not null)
+            return null;
+        // The next round clears the fault that this one has reported for the mesh.
+        return term.Unless(await mesh.AskAsync(term.Settings.Meshes[0] with { Replaces = true }, cancellationToken)) ?? SingletonTerm.RetryAfter;
+    }
+}

@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Agent.Kubernetes;
+
+/// <summary>Reads the ranges that <c>--service-cidr</c> must cover.</summary>
+public static class ServiceRanges
+{
+    /// <summary>The Service CIDRs or, if the API does not provide them, the ClusterIP of the <c>kubernetes</c> Service.</summary>
+    /// <exception cref="KubernetesException">The API server does not answer.</exception>
+    public static async Task<ImmutableArray<Cidr>> ReadAsync(IKubernetesReader api, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var ranges = await api.ListAsync(ServiceCidrObject.Resource, ObjectQuery.All, 0, null, "0", cancellationToken);
+            if (!ranges.Items.IsEmpty)
+                return Cidrs(ranges.Items.SelectMany(r => r.Spec?.Cidrs ?? []));
+        }
+        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Forbidden)
+        {
+            // An API server older than 1.33.
+        }
+        try
+        {
+            var service = await api.GetAsync(ServiceObject.Resource, "default", "kubernetes", cancellationToken);
+            return Cidrs((service.Spec?.ClusterIPs ?? []).Select(ip => ip.Contains(':', StringComparison.Ordinal) ? $"{ip}/128" : $"{ip}/32"));
+        }
+        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Forbidden)
+        {
+            return [];
+        }
+    }
+
+    private static ImmutableArray<Cidr> Cidrs(IEnumerable<string> texts) =>
+        [.. texts.Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
+}

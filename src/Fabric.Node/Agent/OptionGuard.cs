@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Kubernetes;
+using Fabric.Agent.Options;
+using Fabric.Datapath;
+using Fabric.Datapath.Reconcile;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Fabric.Messages.Cni;
+
+namespace Fabric.Node.Agent;
+
+/// <summary>Stops a rollout of options that would cut the node off. The agent runs with the previous values, and fails its readiness probe.</summary>
+/// <remarks>CNI STATUS is not affected, because pods can still be attached. Lives on the event loop.</remarks>
+/// <param name="api">Null outside Kubernetes.</param>
+internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, IKubernetesReader? api, TimeProvider time, AgentLog log) : IStatusSource
+{
+    private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
+
+    private OptionReview _review = new(wanted, []);
+    private ClusterFacts _facts = new();
+    private ClusterLink? _cluster;
+    private string[] _logged = [];
+
+    /// <summary>The facts that justify a refused value after all. Set when <see cref="RunAsync"/> returns.</summary>
+    public ClusterFacts? Approval { get; private set; }
+
+    /// <param name="approval">That of the previous run in this process.</param>
+    /// <returns>The options to run with.</returns>
+    public async Task<NodeOptions> ReviewAsync(ClusterFacts? approval, CancellationToken cancellationToken)
+    {
+        _facts = new ClusterFacts(approval?.Overlay, approval?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
+        _review = OptionReview.Of(wanted, fold.State, _facts);
+        LogFaults();
+        return _review.Effective;
+    }
+
+    /// <summary>Returns when the agent must restart, because the cluster turns out to use a value that was refused.</summary>
+    public Task RunAsync(ClusterLink cluster, CancellationToken cancellationToken)
+    {
+        _cluster = cluster;
+        return TaskGroup.RunAsync(term => [WatchOverlayAsync(cluster, term), WatchServiceRangesAsync(term)], cancellationToken);
+    }
+
+    /// <summary>The answer of the readiness probe.</summary>
+    public Readiness Apply(Readiness readiness) =>
+        Faults() is [_, ..] faults ? new Readiness((int)CniErrorCode.NotAvailable, string.Join("; ", faults)) : readiness;
+
+    public AgentStatus AddTo(AgentStatus status) => Faults() is [_, ..] faults
+        ? status.WithConditions(faults).WithObjectCondition(new NodeCondition("OptionsAccepted", IsTrue: false, "Refused", string.Join("; ", faults)))
+        : status;
+
+    private string[] Faults()
+    {
+        // A new node has no previous overlay to keep.
+        var overlay = _cluster?.Overlay is { } peers && !fold.State.Tunnels.IsEmpty ? OptionReview.OverlayFault(_review.Effective, peers) : null;
+        return
+        [
+            .. _review.Refusals.Select(refusal => $"{refusal}. The previous value stays in effect"),
+            .. new[] { overlay, OptionReview.ClusterCidrFault(wanted, fold.State) }.OfType<string>(),
+        ];
+    }
+
+    private void LogFaults()
+    {
+        var faults = Faults();
+        foreach (var fault in faults.Except(_logged))
+            log.Error($"the readiness probe fails: {fault}", null);
+        _logged = faults;
+    }
+
+    private Task WatchOverlayAsync(ClusterLink cluster, CancellationToken cancellationToken) => cluster.Changes.UntilAsync(() =>
+    {
+        LogFaults();
+        return cluster.Overlay != _facts.Overlay && IsApprovedBy(_facts with { Overlay = cluster.Overlay });
+    }, cancellationToken);
+
+    private async Task WatchServiceRangesAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(ApiTimeout, TimeSpan.FromMinutes(1));
+        ImmutableArray<Cidr>? ranges;
+        do
+        {
+            var isRefused = _review.Effective.ServiceCidrs != wanted.ServiceCidrs;
+            await Task.Delay(isRefused ? backoff.Next() : Timeout.InfiniteTimeSpan, time, cancellationToken);
+            ranges = await ReadServiceRangesAsync(cancellationToken);
+        }
+        while (!IsApprovedBy(_facts with { ServiceRanges = ranges }));
+    }
+
+    private bool IsApprovedBy(ClusterFacts facts)
+    {
+        _facts = facts;
+        if (OptionReview.Of(wanted, fold.State, facts).Refusals.Length >= _review.Refusals.Length)
+            return false;
+        log.Info("the changed options match the cluster: the agent restarts to apply them");
+        Approval = facts;
+        return true;
+    }
+
+    /// <returns>Null if the API server does not answer.</returns>
+    private async Task<ImmutableArray<Cidr>?> ReadServiceRangesAsync(CancellationToken cancellationToken)
+    {
+        if (api is null || !OptionReview.NarrowsServiceCidrs(wanted, fold.State))
+            return [];
+        using var deadline = new CancellationTokenSource(ApiTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        try
+        {
+            return await ServiceRanges.ReadAsync(api, either.Token);
+        }
+        catch (Exception e) when (e is KubernetesException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+public sealed class OptionChangeLab() : EndToEndLab(2, ("health-address", "127.0.0.1:9440"));
+
+[Trait("Tier", "all")]
+public sealed class AgentOptionChangeTests(OptionChangeLab lab) : IClassFixture<OptionChangeLab>
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
+
+    [SkippableFact]
+    public Task Another_overlay_stops_the_rollout_until_it_is_confirmed() => lab.TestAsync(async () =>
+    {
+        const string Changes = "overlay=geneve,vni=7";
+        var (first, second) = (lab.First, lab.Second);
+        using var here = await first.AddPodAsync();
+        using var there = await second.AddPodAsync();
+        LabWait.Until(() => here.Pings(there.Address), "the pods reach each other");
+
+        foreach (var node in lab.Nodes)
+            (node.Options["overlay"], node.Options["vni"]) = ("geneve", "7");
+        Assert.Contains($"--confirm-change {Changes}", Assert.Throws<LabException>(() => DryRunTests.Run(first)).Message, StringComparison.Ordinal);
+        await first.CrashAndRestartAsync();
+        Assert.Matches($"--confirm-change {Changes}.*\n503", Probe(first));
+        using var late = await first.AddPodAsync();
+        LabWait.Until(() => late.Pings(there.Address), "a new pod reaches the other node through the previous overlay");
+
+        // The second node misses the confirmed rollout, and follows the cluster afterwards.
+        second.Agent!.Kill();
+        first.Options["confirm-change"] = Changes;
+        DryRunTests.Run(first);
+        await first.CrashAndRestartAsync();
+        await NodeAdmin.WaitForStateAsync(first, second, "unreachable");
+        second.Launch();
+        LabWait.Until(() => here.Pings(there.Address), "the pods reach each other through the new overlay", s_timeout);
+
+        first.Options.Remove("confirm-change");
+        await first.CrashAndRestartAsync();
+        foreach (var node in lab.Nodes)
+        {
+            LabWait.Until(() => Probe(node) == "ready\n200", "the agent is ready", s_timeout);
+            Assert.Equal("geneve", (await NodeAdmin.StatusAsync(node)).Bridge!.Overlay);
+        }
+    });
+
+    private static string Probe(EndToEndNode node) =>
+        node.Namespace.Run("curl", "--silent", "--noproxy", "*", "--write-out", "%{http_code}", "http://127.0.0.1:9440/readyz").Trim();
+}
