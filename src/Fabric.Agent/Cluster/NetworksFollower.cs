@@ -6,7 +6,8 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Follows the cluster's virtual networks.</summary>
 public sealed class NetworksFollower(NodeParameters node)
-    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName), inUse: state => StateInUse.Networks(node, state))
+    : StreamFollower<VirtualNetworks.State>(new VirtualNetworks(), VirtualNetworks.Id(node.Options.ClusterName),
+        inUse: state => StateInUse.Networks(node, state))
 {
     /// <summary>Raised after each change of the state.</summary>
     public event Action? Changed;

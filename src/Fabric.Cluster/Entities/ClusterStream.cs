@@ -1,4 +1,3 @@
-using Fabric.Actors;
 using Fabric.Messages;
 
 namespace Fabric.Cluster;

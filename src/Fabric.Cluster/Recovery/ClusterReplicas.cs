@@ -21,7 +21,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     private long? _rebuiltAt;
 
     /// <summary>The latest rebuild of each stream that this agent has seen.</summary>
-    public ImmutableSortedDictionary<PersistenceId, StreamRebuilt> Rebuilds { get; private set; } = ImmutableSortedDictionary<PersistenceId, StreamRebuilt>.Empty;
+    public ImmutableSortedDictionary<PersistenceId, StreamRebuilt> Rebuilds { get; private set; } =
+        ImmutableSortedDictionary<PersistenceId, StreamRebuilt>.Empty;
 
     /// <summary>Describes a stream that needs a rebuild; null if none does.</summary>
     public string? Loss => _replicas.Where(r => r.Value.Loss is not null).Select(r => Describe(r.Key, r.Value.Loss!.Value)).FirstOrDefault();
@@ -42,7 +43,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     internal string? WritePause => Loss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
 
     /// <summary>The number of nodes that try doubles each second. The first one also waits, because a deletion may still be under way.</summary>
-    internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + (Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0)));
+    internal TimeSpan RebuildDelay =>
+        TimeSpan.FromSeconds(1 + Math.Log2(1 + (Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0)));
 
     private bool IsSettling => _rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime;
 
@@ -71,7 +73,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         }
     }
 
-    internal static string Describe(PersistenceId stream, RebuildCause cause) => $"{stream} is being rebuilt from the nodes, because {StreamRebuilt.Explain(cause)}";
+    internal static string Describe(PersistenceId stream, RebuildCause cause) =>
+        $"{stream} is being rebuilt from the nodes, because {StreamRebuilt.Explain(cause)}";
 
     internal IStreamReplica? Find(PersistenceId stream) => _replicas.GetValueOrDefault(stream);
 

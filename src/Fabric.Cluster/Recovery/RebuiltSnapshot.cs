@@ -17,7 +17,8 @@ internal static class RebuiltSnapshot
     public static bool MayBeAt(long sequenceNr) => sequenceNr > 0 && sequenceNr % Step == 0;
 
     /// <param name="state">A JSON object with at least one property.</param>
-    public static byte[] Payload(StreamRebuilt rebuilt, ReadOnlySpan<byte> state) => [.. Prefix, .. ClusterEvents.Catalog.Encode(rebuilt), (byte)',', .. state[1..]];
+    public static byte[] Payload(StreamRebuilt rebuilt, ReadOnlySpan<byte> state) =>
+        [.. Prefix, .. ClusterEvents.Catalog.Encode(rebuilt), (byte)',', .. state[1..]];
 
     /// <returns>Null for an ordinary snapshot.</returns>
     public static StreamRebuilt? EventOf(Snapshot? snapshot)

@@ -19,9 +19,9 @@ public sealed record StreamRebuilt(NodeName Node, RebuildCause Cause, DateTimeOf
 
     public static string Explain(RebuildCause cause) => cause switch
     {
-        RebuildCause.Deleted => "it was deleted from the cluster store",
-        RebuildCause.RolledBack => "the cluster store has lost its latest events, as after a restore from a backup",
-        RebuildCause.Incomplete => "parts of it were deleted from the cluster store",
+        RebuildCause.Deleted => "the stored data was deleted",
+        RebuildCause.RolledBack => "the latest events were lost, as after a restore from a backup",
+        RebuildCause.Incomplete => "some of the stored data was deleted",
         _ => "the node's journal has the same numbers from an earlier cluster store",
     };
 }

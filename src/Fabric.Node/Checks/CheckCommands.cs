@@ -65,7 +65,9 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 var dryRun = new DryRun(options, found, version, time);
                 // Values that a feature reads from the cluster at the agent's start are unknown here.
                 var isComplete = !InstalledFeatures.Of<IStartStep>().Any(step => step.UsesApi(raw));
-                if (isComplete && await dryRun.RefusalsAsync(cancellationToken) is [_, ..] refusals)
+                // Given only a state directory, it compares flows. The defaults are then no proposed options.
+                var hasOptions = NodeOptionSpecs.All.Any(spec => spec.Name != "state-dir" && !raw.IsDefault(spec.Name));
+                if (isComplete && hasOptions && await dryRun.RefusalsAsync(cancellationToken) is [_, ..] refusals)
                 {
                     await Console.Error.WriteLineAsync(string.Join('\n', refusals.Select(refusal => $"fabric-node: {refusal}")));
                     return 2;

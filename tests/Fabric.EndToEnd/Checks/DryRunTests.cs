@@ -44,8 +44,6 @@ public sealed class DryRunTests(DryRunLab lab) : IClassFixture<DryRunLab>
         Assert.DoesNotContain(report.Verdicts, verdict => verdict.IsCut);
     });
 
-    /// <summary>Runs it with the node's options.</summary>
-    internal static DryRunReport Run(EndToEndNode node) => JsonSerializer.Deserialize(
-        LabCommand.Run(Shipped.Agent, ["dry-run"], node.Options.ToDictionary(o => $"FABRIC_{o.Key.ToUpperInvariant().Replace('-', '_')}", o => o.Value)),
-        CheckJson.Default.DryRunReport)!;
+    private static DryRunReport Run(EndToEndNode node) => JsonSerializer.Deserialize(
+        LabCommand.Run(Shipped.Agent, ["dry-run"], new Dictionary<string, string> { ["FABRIC_STATE_DIR"] = node.Options["state-dir"] }), CheckJson.Default.DryRunReport)!;
 }

@@ -1,5 +1,4 @@
 using Fabric.Cluster;
-using Fabric.Lab;
 using Fabric.Messages;
 
 namespace Fabric.EndToEnd;

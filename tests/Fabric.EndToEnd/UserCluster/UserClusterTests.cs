@@ -134,7 +134,8 @@ public sealed class UserClusterTests(UserClusterLab lab) : IClassFixture<UserClu
         var sessions = Sessions();
 
         lab.Cluster.BackUp();
-        _manual.Shell("kubectl fabric network create green --subnet 10.8.0.0/16 && kubectl fabric cidr add 10.245.0.0/16 && kubectl fabric encryption rotate --all");
+        _manual.Shell("kubectl fabric network create green --subnet 10.8.0.0/16 && kubectl fabric cidr add 10.245.0.0/16");
+        _manual.Shell("kubectl fabric encryption rotate --all");
         lab.Cluster.Restore();
 
         _manual.Shell("kubectl wait nodenetworks --all --for=condition=ClusterStoreRebuilt --timeout=3m");

@@ -14,6 +14,7 @@ public sealed class NodePartTests
     public void Every_node_knows_why_the_store_refuses_what_its_one_writer_writes() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
+        api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "journalsegments.yaml")]);
         api.Api.State.LoadText(Definition.Replace("required: [format,", "required: [epoch, format,", StringComparison.Ordinal));
         using var ending = new CancellationTokenSource();
         var contacts = new List<StoreContact>();

@@ -2,7 +2,6 @@ using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Encryption;
-using Fabric.Encryption.Agent;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Routing;

@@ -125,7 +125,8 @@ internal sealed class SimulatedCluster
             return;
         if (Shape.LosesEvents)
         {
-            _run.Check(!Machines.Any(m => m != machine && m.Ledger.IsHeld(number)), $"{attachment} on {machine.Spec.Name} gets {number}, which another pod has");
+            _run.Check(!Machines.Any(m => m != machine && m.Ledger.IsHeld(number)),
+                $"{attachment} on {machine.Spec.Name} gets {number}, which another pod has");
             return;
         }
         var address = IpAddress.Parse(number);

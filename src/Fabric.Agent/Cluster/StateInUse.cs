@@ -27,7 +27,8 @@ internal static class StateInUse
     }
 
     /// <summary>The default network's mesh.</summary>
-    public static VtepMesh.State? Mesh(NodeParameters node, NodeState state) => Mesh(node, state, state.PodCidrs, state.Tunnels.Values.Where(t => t.Key is null));
+    public static VtepMesh.State? Mesh(NodeParameters node, NodeState state) =>
+        Mesh(node, state, state.PodCidrs, state.Tunnels.Values.Where(t => t.Key is null));
 
     public static VtepMesh.State? Mesh(NodeParameters node, NodeState state, NetworkName network) =>
         Mesh(node, state, state.Networks.GetValueOrDefault(network)?.Blocks ?? [], state.NetworkTunnels.Values.Where(t => t.Network == network));

@@ -1,7 +1,7 @@
-using Fabric.Agent.Endpoints;
+using Fabric.Agent.Cluster;
 using Fabric.Messages;
 
-namespace Fabric.Agent.Cluster;
+namespace Fabric.Agent.Endpoints;
 
 /// <summary>Reports rebuilds of the cluster store as a condition and as metrics.</summary>
 public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSource
@@ -19,9 +19,9 @@ public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSour
             return status;
         var (stream, last) = recent.MaxBy(r => r.Value.At);
         var conflicts = recent.SelectMany(r => r.Value.Conflicts).ToList();
-        var message = string.Join(". ", [
-            $"the cluster store was rebuilt from the nodes at {last.At:u} ({recent.Count} of its streams); {stream} because {StreamRebuilt.Explain(last.Cause)}",
-            .. conflicts]);
+        var others = recent.Count > 1 ? $" and {recent.Count - 1} more" : "";
+        var summary = $"the cluster store was rebuilt from the nodes at {last.At:u}: the stream {stream}{others}, because {StreamRebuilt.Explain(last.Cause)}";
+        var message = string.Join(". ", conflicts.Prepend(summary));
         return status.WithConditions(message)
             .WithObjectCondition(new NodeCondition(ConditionType, conflicts.Count == 0, conflicts.Count == 0 ? "Rebuilt" : "Conflict", message));
     }
