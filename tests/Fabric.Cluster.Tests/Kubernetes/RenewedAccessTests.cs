@@ -150,7 +150,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
             _server.Faults.DelayRequests(aborted =>
             {
                 _time.Advance(Fabric.Kubernetes.KubernetesApi.Deadline);
-                return Task.Delay(Timeout.Infinite, aborted);
+                return Task.Delay(Timeout.InfiniteTimeSpan, _time, aborted);
             });
         }
 
