@@ -98,7 +98,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
 
     /// <remarks>The pod CIDRs may be rebuilt too, so their earlier sequence number no longer counts.</remarks>
     public State Merge(StateMerge<State> merge) => new(
-        merge.Replica.Opened ?? merge.Stored.Opened, merge.Entries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
+        merge.Value(s => s.Opened), merge.Entries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 

@@ -20,7 +20,9 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
 
     public void Advance(TState state, StreamPosition position)
     {
-        // After its start, the follower passes the checkpoint's events again.
+        // After its start, the follower passes the checkpoint's events again. Sharing its state then frees the one that was loaded.
+        if (position.SequenceNr == Current?.Position.SequenceNr)
+            Current = Current with { State = state };
         if (position.SequenceNr <= Current?.Position.SequenceNr)
             return;
         var latest = Current?.Latest > position.Hlc ? Current.Latest : position.Hlc;

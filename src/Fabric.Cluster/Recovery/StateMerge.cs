@@ -21,6 +21,10 @@ public sealed record StateMerge<TState>(TState Base, TState Replica, TState Stor
 
     public StateMerge<TPart> Part<TPart>(Func<TState, TPart> of) => new(of(Base), of(Replica), of(Stored), IsBaseAncestor) { Conflicts = Conflicts };
 
+    /// <summary>Merges one value, with the precedence of <see cref="Entries"/>. Null is no value.</summary>
+    public TValue Value<TValue>(Func<TState, TValue> of) =>
+        of(Replica) is null || of(Base) is { } before && !before.Equals(of(Stored)) ? of(Stored) : of(Replica);
+
     /// <summary>Merges a map. The store's changes of the base's entries win, then the replica's entries, then the store's new entries.</summary>
     /// <param name="owns">The resources that an entry must not share with another.</param>
     /// <param name="conflict">Describes an entry that keeps a resource and one that is dropped; null if that needs no action.</param>

@@ -78,7 +78,7 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
     };
 
     public State Merge(StateMerge<State> merge) =>
-        merge.Replica with { Members = merge.Entries(s => s.Members, entry => [.. entry.Published.Keys.Select(key => key.PublicKey)]) };
+        new(merge.Entries(s => s.Members, entry => [.. entry.Published.Keys.Select(key => key.PublicKey)]), merge.Value(s => s.IsMtuReduced));
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
