@@ -9,8 +9,6 @@ namespace Fabric.Agent.Cluster;
 public sealed class MembershipFollower(NodeParameters node, MembershipStatus standing, NodePart part, JournalLevel level)
     : StreamFollower<Membership.State>(new Membership(), Membership.Id(node.Options.ClusterName), FollowedStreams.Membership)
 {
-    private MemberState? _own;
-
     protected override string? SubjectOf(IEvent e) =>
         e is MembershipEvent about && about.Node == node.Options.NodeName ? about.Node.Value : null;
 
@@ -20,9 +18,7 @@ public sealed class MembershipFollower(NodeParameters node, MembershipStatus sta
         {
             standing.IsMember(member, CauseOf(node.Options.NodeName.Value));
             part.Belongs(member.ObjectUid);
-            if (member.State == MemberState.Unreachable && _own != MemberState.Unreachable)
-                part.RenewLease();
-            _own = member.State;
+            part.ListedAs(member.State);
         }
         else if (state.Former.GetValueOrDefault(node.NodeUid) is { State: MemberState.Removed } former)
         {

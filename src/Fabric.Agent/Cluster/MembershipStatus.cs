@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
@@ -17,6 +18,9 @@ public sealed class MembershipStatus(NodeParameters node, IEntityHost host, Node
 
     /// <summary>Why this node is not a member; null if it is.</summary>
     public string? Removal => (_isRemoved ?? fold.State.Removal is not null) ? _reason ?? fold.State.Removal?.Reason : null;
+
+    /// <summary>The pod CIDRs that this node is to use; null until they are known. The journal follows a moment later.</summary>
+    public ImmutableArray<Cidr>? AssignedCidrs { get; set; }
 
     public bool IsDrained => _isDrained ?? fold.State.IsDrained;
 

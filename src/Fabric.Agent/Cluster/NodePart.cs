@@ -69,6 +69,9 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     /// <summary>Renews the lease at once, because the store may have lost it.</summary>
     public void RenewLease() => _lease?.RenewNow();
 
+    /// <summary>Called with this node's state in the membership.</summary>
+    public void ListedAs(MemberState state) => _lease?.IsListedUnreachable = state == MemberState.Unreachable;
+
     /// <summary>Called while this node is a cluster member.</summary>
     /// <param name="objectUid">The uid of the Node object that the membership is based on; null outside Kubernetes.</param>
     public void Belongs(string? objectUid) => _knownObjectUid = objectUid;

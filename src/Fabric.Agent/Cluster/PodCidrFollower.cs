@@ -31,7 +31,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
     {
         var own = state.CidrsOf(node.NodeUid);
         ImmutableArray<Cidr> cluster = [.. state.ClusterCidrs.Select(c => c.Cidr)];
-        var isFirst = _known is null;
+        var isFirst = _known is null or { Own.IsEmpty: true };
         if (_known is not { } known || !known.Own.SequenceEqual(own) || !known.Cluster.SequenceEqual(cluster))
         {
             var cause = _known is { } before && before.Own.SequenceEqual(own) ? CauseOf() : CauseOf(node.NodeUid);
@@ -46,7 +46,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
                 : blocks.AdoptAsync(own, CorrelationId.None, cause));
         }
         // Confirm only after the adoption: before it, an ADD would get an address of the old block.
-        if (isFirst)
+        if (isFirst && !own.IsEmpty)
             confirmed();
     }
 

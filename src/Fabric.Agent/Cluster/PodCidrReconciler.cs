@@ -34,6 +34,7 @@ public sealed class PodCidrReconciler(
     public async Task AdoptAsync(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
     {
         _adopting = (cidrs, correlation, cause);
+        standing.AssignedCidrs = cidrs;
         if (!fold.State.PodCidrs.SequenceEqual(cidrs))
         {
             log.Info($"pod CIDR {string.Join(", ", cidrs)}");
@@ -58,6 +59,7 @@ public sealed class PodCidrReconciler(
     {
         var cidrs = fold.State.PodCidrs;
         _adopting = null;
+        standing.AssignedCidrs = [];
         if (cidrs.IsEmpty)
             return Task.CompletedTask;
         log.Warn($"pod CIDR {string.Join(", ", cidrs)} is no longer this node's: {reason}");

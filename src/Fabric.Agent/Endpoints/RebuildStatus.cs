@@ -17,10 +17,10 @@ public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSour
         var recent = Recent(status.At);
         if (recent.Count == 0)
             return status;
-        var (stream, last) = recent.MaxBy(r => r.Value.At);
         var conflicts = recent.SelectMany(r => r.Value.Conflicts).ToList();
-        var others = recent.Count > 1 ? $" and {recent.Count - 1} more" : "";
-        var summary = $"the cluster store was rebuilt from the nodes at {last.At:u}: the stream {stream}{others}, because {StreamRebuilt.Explain(last.Cause)}";
+        var causes = recent.GroupBy(r => r.Value.Cause, r => r.Key).Select(streams =>
+            $"{streams.First()}{(streams.Count() > 1 ? $" and {streams.Count() - 1} more" : "")}, because {StreamRebuilt.Explain(streams.Key)}");
+        var summary = $"the cluster store was rebuilt from the nodes at {recent.Max(r => r.Value.At):u}: {string.Join("; ", causes)}";
         var message = string.Join(". ", conflicts.Prepend(summary));
         return status.WithConditions(message)
             .WithObjectCondition(new NodeCondition(ConditionType, conflicts.Count == 0, conflicts.Count == 0 ? "Rebuilt" : "Conflict", message));

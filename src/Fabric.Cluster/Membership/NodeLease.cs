@@ -28,6 +28,20 @@ public sealed class NodeLease(
     /// <summary>Says when a long lease is enough; null: never.</summary>
     public ReachableAgents? Heard { get; init; }
 
+    /// <summary>
+    /// Whether the membership lists this node as unreachable. The lease is then renewed often, because a new leader believes only a renewal that it has seen.
+    /// </summary>
+    public bool IsListedUnreachable
+    {
+        get;
+        set
+        {
+            if (value && !field)
+                RenewNow();
+            field = value;
+        }
+    }
+
     /// <summary>What the lease says, from <see cref="AcquireAsync"/> on.</summary>
     public NodeLeaseRecord? Record { get; private set; }
 
@@ -120,7 +134,7 @@ public sealed class NodeLease(
         {
             while (true)
             {
-                held.Duration = Heard is { IsHeardHere: true } ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
+                held.Duration = Heard is { IsHeardHere: true } && !IsListedUnreachable ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
                 (Record, _isDue) = (Record! with { Interfaces = _interfaces }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;

@@ -74,7 +74,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     }
 
     internal static string Describe(PersistenceId stream, RebuildCause cause) =>
-        $"{stream} is being rebuilt from the nodes, because {StreamRebuilt.Explain(cause)}";
+        $"{stream} is being rebuilt, because {(cause == RebuildCause.Incomplete ? "parts of it are missing" : "it lacks events that this node has seen")}";
 
     internal IStreamReplica? Find(PersistenceId stream) => _replicas.GetValueOrDefault(stream);
 

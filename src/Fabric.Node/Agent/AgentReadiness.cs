@@ -31,13 +31,16 @@ public sealed class AgentReadiness(
         // What else is missing may be missing because of this. Only pods that suffer are worse.
         if (Unwritable() is { } unwritable && (reconciler.IsInStep || state.Ports.IsEmpty))
             return unwritable;
-        if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty)
+        if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty || standing.AssignedCidrs is { IsEmpty: true })
         {
             return NotAvailable("this node has no pod CIDR yet"
                 + (store.Fault is { } silence ? $"; the cluster store: {silence}" : WhoGivesIt()));
         }
         if (NeedsConfirmation)
-            return NotAvailable($"the cluster store has not confirmed this node's pod CIDR since the boot: {store.Fault ?? "asking"}");
+        {
+            return NotAvailable(
+                $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "asking"}");
+        }
         if (reconciler.Outage is { } reason)
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)
@@ -71,6 +74,8 @@ public sealed class AgentReadiness(
         {
             if (!state.Pools.TryGetValue(pool, out var held) || held.Cidr is not { } cidr)
                 return NotAvailable($"pool {pool} is not open yet");
+            if (standing.AssignedCidrs?.Contains(cidr) is false)
+                return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
             var unusable = (UInt128)(AddressPool.ReservedAddresses + (cidr.IsV6 ? 0 : 1));
             // Count only addresses of this block: a pod may still hold one of an earlier block.
             if ((UInt128)held.Allocator.Holders.Keys.Count(cidr.Contains) + unusable >= cidr.Size)

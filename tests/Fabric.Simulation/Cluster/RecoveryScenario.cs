@@ -71,6 +71,18 @@ internal sealed class RecoveryScenario
         Await(SettleTimeout, () => WhyNotRebuilt() ?? WhyNotReached(Paths(_joined)) ?? WhyNotAnnounced() ?? WhyNoHistory());
     }
 
+    /// <summary>Nodes renew their long leases once a minute, which is longer than the leader waits before it moves their addresses.</summary>
+    public void DeleteLeases()
+    {
+        foreach (var machine in _cluster.Machines[..2])
+            Join(machine);
+        UseFeatures(_joined[0]);
+        Watch(TimeSpan.FromSeconds(20));
+        foreach (var lease in _joined.Select(m => $"node/{m.Spec.Name}").Append("singleton"))
+            _cluster.Store.DeleteLease(lease);
+        _run.Check(!_run.Loop.RunUntil(() => WhyNotAnnounced() is not null, TimeSpan.FromSeconds(70)), "the virtual IPs stay");
+    }
+
     private void UseFeatures(SimulatedMachine machine)
     {
         _kubernetes.PutPool();
