@@ -158,7 +158,10 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     private void ApplyCommit(NewEvent[] commit, Action answer)
     {
         foreach (var e in commit)
+        {
             _state = entity.Evolve(_state, e.Event);
+            shared?.OnWritten(slot.Id, e.Event);
+        }
         slot.SequenceNr = Math.Max(slot.SequenceNr, commit[^1].SequenceNr);
         _lastCorrelation = commit[^1].Request.Correlation;
         shared?.OnState(slot.Id, _state, slot.SequenceNr);

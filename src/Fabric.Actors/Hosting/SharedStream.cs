@@ -19,6 +19,9 @@ public abstract class SharedStream
     public required Func<bool> MayRetry { get; init; }
 
     public required IEventOrigins Origins { get; init; }
+
+    /// <summary>Called on the event loop for each event that this agent has written.</summary>
+    public required Action<PersistenceId, IEvent> OnWritten { get; init; }
 }
 
 /// <inheritdoc/>

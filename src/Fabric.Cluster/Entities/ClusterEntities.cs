@@ -64,6 +64,9 @@ public sealed class ClusterEntities : IAsyncDisposable
 
     public ClusterEntity<PodCidr.State> PodCidr { get; }
 
+    /// <summary>Called for each event that these actors have written.</summary>
+    internal event Action<PersistenceId, IEvent>? Written;
+
     /// <summary>The entities in use whose streams any agent may write.</summary>
     public IEnumerable<ClusterEntity> Shared => [.. _shared, .. _meshes.Values];
 
@@ -104,6 +107,7 @@ public sealed class ClusterEntities : IAsyncDisposable
             KeepEvents = _keepEvents,
             MayRetry = _mayRetry,
             Origins = _origins,
+            OnWritten = (id, e) => Written?.Invoke(id, e),
             EventLevel = eventLevel,
             OnState = (id, state, sequenceNr) => find(id).SetState(state, sequenceNr),
         });

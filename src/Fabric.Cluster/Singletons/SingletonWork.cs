@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using Fabric.Actors;
 using static Fabric.Cluster.SingletonTerm;
 
@@ -27,6 +28,7 @@ internal sealed class SingletonWork
     private readonly PodCidrController _podCidrs;
     private readonly ImmutableArray<MeshController> _meshes;
     private readonly LeaseCleaner _leases;
+    private readonly RepeatLimiter _repeats;
     private readonly ChangeSignal _roundEnded = new();
     private readonly HashSet<ClusterEntity> _outdated = [];
 
@@ -42,6 +44,9 @@ internal sealed class SingletonWork
         _leases = new LeaseCleaner(term, store, leases, self.Node, reachability);
         Controllers = [.. controllers.Select(create => create(term))];
         _outdated.UnionWith(term.Entities.Shared);
+        _repeats = new RepeatLimiter(term.Time);
+        // Cluster events have a time, which their descriptions lack.
+        term.Entities.Written += (stream, e) => _repeats.Written(stream, () => Encoding.UTF8.GetBytes(e.Describe()));
     }
 
     /// <summary>The features' controllers, in the order of their steps.</summary>
@@ -61,13 +66,17 @@ internal sealed class SingletonWork
                 if (!held.IsSurelyHeld)
                     return;
                 wait = Sooner(wait, await RoundAsync(cancellationToken));
-                faulted(_term.Faults, _term.StoreFault);
+                faulted([.. _term.Faults, .. _repeats.Faults], _term.StoreFault);
                 _roundEnded.Raise();
                 // Step down, because another node may run a release that can read the stream.
                 if (_term.Entities.Shared.Any(e => e.StallReason is not null))
                     return;
             }
-            await _watcher.WaitAsync(seen, wait, cancellationToken);
+            // The report of a loop lasts until a later round withdraws it.
+            await _watcher.WaitAsync(seen, _repeats.Looping is [] ? wait : Sooner(wait, RepeatLimiter.Delay), cancellationToken);
+            // Every node copies the cluster's events, so a controller that loops would displace the history of all of them.
+            foreach (var stream in _repeats.Looping)
+                await _repeats.WaitAsync(stream, cancellationToken);
             await DebounceAsync(cancellationToken);
         }
     }

@@ -216,6 +216,24 @@ public sealed class ClusterTests(ITestOutputHelper output)
             await store.DisposeAsync();
     });
 
+    [Fact]
+    public void A_controller_that_loops_is_slowed_and_reported_until_it_stops() => SimulatedLoop.Run(async time =>
+    {
+        DrainLoop? loop = null;
+        var node = new TestNode(new MemoryClusterStore(), time, 0, Settings) { ExtraControllers = [term => loop = new DrainLoop(term)] };
+        var run = node.RunAsync();
+        await Until(time, () => node.Status?.Faults.Any(fault => fault.Contains("membership/test keeps repeating", StringComparison.Ordinal)) == true);
+
+        var before = loop!.Rounds;
+        await Task.Delay(30 * RepeatLimiter.Delay, time);
+        Assert.InRange(loop.Rounds - before, 25, 30);
+
+        loop.IsStopped = true;
+        await Task.Delay(4 * RepeatLimiter.Delay, time);
+        Assert.Empty(node.Status!.Faults);
+        await StopAsync([node], [run]);
+    });
+
     private static ClusterFold<Membership.State> Members(IClusterStore store, TimeProvider time) =>
         new(new Membership(), Membership.Id("test"), store, ClusterEvents.Catalog, time);
 
@@ -234,5 +252,25 @@ public sealed class ClusterTests(ITestOutputHelper output)
         foreach (var node in nodes)
             await node.StopAsync();
         await Task.WhenAll(runs);
+    }
+
+    /// <summary>Drains and undrains the first member in turn, and asks for the next round.</summary>
+    private sealed class DrainLoop(SingletonTerm term) : ISingletonController
+    {
+        public int Rounds { get; private set; }
+
+        public bool IsStopped { get; set; }
+
+        public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);
+
+        public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
+        {
+            if (IsStopped || term.Members.Members.IsEmpty)
+                return null;
+            var command = new Membership.Command.Drain(term.Members.Members.Keys.First(), IsDrained: ++Rounds % 2 == 1, "a loop");
+            await term.Entities.Membership.AskAsync(command, cancellationToken);
+            term.Changed.Raise();
+            return null;
+        }
     }
 }

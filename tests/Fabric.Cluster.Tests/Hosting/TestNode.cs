@@ -48,6 +48,8 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
 
     public bool IgnoresExcludeLabel { get; init; }
 
+    public SingletonControllerFactory[] ExtraControllers { get; init; } = [];
+
     /// <summary>Null: nobody chooses who runs the singletons.</summary>
     public SingletonPlacement? Placement { get; init; }
 
@@ -69,7 +71,10 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
         var record = await Lease.AcquireAsync(_life.Token);
         var self = new SingletonLeaseRecord(Name, record.Uid, record.Incarnation);
         SingletonControllerFactory[] controllers =
-            [term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term), IgnoresExcludeLabel)];
+        [
+            term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term), IgnoresExcludeLabel),
+            .. ExtraControllers,
+        ];
         _host = new SingletonHost(store, settings, self, () => Actors, time, Reports.Add, controllers,
             Objects is null ? null : () => Objects, Placement, Heard);
         await Task.WhenAll(

@@ -1,3 +1,4 @@
+using Fabric.Actors;
 using Fabric.Egress;
 using Fabric.Messages;
 
@@ -44,6 +45,23 @@ public sealed class EgressFollowerTests
         node.Detach(web);
         await node.SettleAsync();
         Assert.Equal("", node.Pods);
+    });
+
+    [Fact]
+    public void Changes_that_undo_each_other_without_a_pause_are_slowed_and_the_last_one_takes_effect() => EgressNode.Run(async node =>
+    {
+        node.Attach(node.PutPod("web", "app: web"), 3);
+        for (var round = 1; round <= 4 * RepeatLimiter.MaxRepeats; round++)
+        {
+            node.Put("billing", 1, node.Pods == "web:-" ? "pods app=web in namespace default" : "pods app=db in namespace default");
+            await Task.Delay(TimeSpan.FromMilliseconds(9), node.Time);
+        }
+
+        Assert.Contains("node-egress/node-a keeps repeating", Assert.Single(node.Fold.Repeats.Faults), StringComparison.Ordinal);
+        node.Put("billing", 1, "pods app=web in namespace default");
+        await node.SettleAsync();
+        Assert.InRange(node.Written.Count, RepeatLimiter.MaxRepeats, RepeatLimiter.MaxRepeats + 50);
+        Assert.Equal("web:billing", node.Pods);
     });
 
     [Fact]

@@ -1,6 +1,6 @@
 using Fabric.Messages;
 
-namespace Fabric.Datapath.Reconcile;
+namespace Fabric.Actors;
 
 /// <summary>Slows a stream that repeats the same few events without a pause, before they displace the journal's history. Lives on the event loop.</summary>
 /// <remarks>This happens when a writer can't reach its desired state, because each of its events wakes it again.</remarks>
@@ -18,16 +18,22 @@ public sealed class RepeatLimiter(TimeProvider time)
 
     private readonly SortedDictionary<PersistenceId, Burst> _bursts = [];
 
-    /// <summary>A sentence for each stream that is being slowed.</summary>
-    public IEnumerable<string> Faults => _bursts.Where(burst => IsLooping(burst.Value)).Select(burst =>
-        $"the stream {burst.Key} keeps repeating its events, so it is slowed to protect the history. "
+    /// <summary>The streams that are being slowed.</summary>
+    public IReadOnlyList<PersistenceId> Looping => [.. _bursts.Where(burst => IsLooping(burst.Value)).Select(burst => burst.Key)];
+
+    /// <summary>A sentence for each of them.</summary>
+    public IEnumerable<string> Faults => Looping.Select(stream =>
+        $"the stream {stream} keeps repeating its events, so it is slowed to protect the history. "
         + "If fabric events shows no object that keeps changing, report this with a support bundle");
 
     /// <summary>Call it before computing the stream's next events.</summary>
-    public Task WaitAsync(PersistenceId stream) =>
-        _bursts.TryGetValue(stream, out var burst) && IsLooping(burst) ? Task.Delay(Delay, time) : Task.CompletedTask;
+    /// <remarks>The delay counts from the last event. Otherwise a round without events would add another, which would look like a pause.</remarks>
+    public Task WaitAsync(PersistenceId stream, CancellationToken cancellationToken = default) =>
+        _bursts.TryGetValue(stream, out var burst) && IsLooping(burst) && Delay - time.GetElapsedTime(burst.LastAt) is { Ticks: > 0 } rest
+            ? Task.Delay(rest, time, cancellationToken)
+            : Task.CompletedTask;
 
-    /// <param name="content">Encodes the event without its sequence number. Only called in a long burst.</param>
+    /// <param name="content">Encodes the event without its sequence number and time. Only called in a long burst.</param>
     public void Written(PersistenceId stream, Func<byte[]> content)
     {
         if (!_bursts.TryGetValue(stream, out var burst) || !IsActive(burst))
@@ -38,7 +44,11 @@ public sealed class RepeatLimiter(TimeProvider time)
         var hash = new HashCode();
         hash.AddBytes(content());
         var digest = hash.ToHashCode();
-        burst.Repeats = burst.Recent.Contains(digest) ? burst.Repeats + 1 : 0;
+        if (burst.Recent.Contains(digest))
+            (burst.Repeats, burst.NewInARow) = (burst.Repeats + 1, 0);
+        // A busy node has real changes between the repeats, which must not hide the loop.
+        else if (++burst.NewInARow > MaxCycle)
+            burst.Repeats = 0;
         burst.Recent[burst.Events % MaxCycle] = digest;
     }
 
@@ -53,6 +63,8 @@ public sealed class RepeatLimiter(TimeProvider time)
         public long Events { get; set; }
 
         public long Repeats { get; set; }
+
+        public long NewInARow { get; set; }
 
         public long LastAt { get; set; }
     }

@@ -1,8 +1,7 @@
-using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Fabric.Node.Tests;
+namespace Fabric.Actors.Tests;
 
 public sealed class RepeatLimiterTests
 {
@@ -27,5 +26,18 @@ public sealed class RepeatLimiterTests
         Assert.True(limiter.WaitAsync(new PersistenceId("other", "a")).IsCompleted);
         time.Advance(2 * RepeatLimiter.Delay);
         Assert.Empty(limiter.Faults);
+    }
+
+    [Fact]
+    public void Real_changes_between_the_repeats_do_not_hide_a_loop_and_many_in_a_row_end_it()
+    {
+        var limiter = new RepeatLimiter(new FakeTimeProvider());
+        for (var number = 1; number < 2 * RepeatLimiter.MaxRepeats; number++)
+            limiter.Written(s_stream, () => BitConverter.GetBytes(number % 100 == 0 ? number : number % 2));
+        Assert.Equal([s_stream], limiter.Looping);
+
+        for (var number = 1; number <= 20; number++)
+            limiter.Written(s_stream, () => BitConverter.GetBytes(-number));
+        Assert.Empty(limiter.Looping);
     }
 }
