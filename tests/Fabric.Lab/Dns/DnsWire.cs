@@ -8,7 +8,7 @@ namespace Fabric.Lab;
 public static class DnsWire
 {
     private const int HeaderBytes = 12;
-    private const ushort A = 1, Cname = 5, Aaaa = 28, Srv = 33, Opt = 41;
+    private const ushort A = 1, Cname = 5, Aaaa = 28, Srv = 33, Opt = 41, Https = 65;
 
     /// <param name="ednsBytes">The size of UDP answers that the client accepts; 0: no EDNS.</param>
     public static byte[] Query(string name, bool v6, ushort id = 1, ushort ednsBytes = 0) =>
@@ -31,6 +31,15 @@ public static class DnsWire
 
     /// <summary>An SRV record of the question's name.</summary>
     public static byte[] Service(string target, uint ttl) => Record(null, Srv, ttl, [0, 0, 0, 0, .. U16(443), .. Name(target)]);
+
+    /// <summary>An HTTPS record of the question's name (RFC 9460, 2.2).</summary>
+    /// <param name="target">Null: the root, which stands for the record's own name.</param>
+    /// <param name="hints">At most one of each family, IPv4 first.</param>
+    public static byte[] Binding(int priority, string? target, uint ttl, params IPAddress[] hints) => Record(null, Https, ttl,
+    [
+        .. U16(priority), .. target is null ? [0] : Name(target),
+        .. hints.Select(hint => hint.GetAddressBytes()).SelectMany(bytes => (byte[])[.. U16(bytes.Length == 4 ? 4 : 6), .. U16(bytes.Length), .. bytes]),
+    ]);
 
     public static byte[] AnswerWithAdditional(ReadOnlySpan<byte> query, byte[][] answers, params byte[][] additional)
     {

@@ -8,7 +8,7 @@ using static Fabric.EndToEnd.DomainLab;
 
 namespace Fabric.EndToEnd;
 
-/// <summary>Clients that cache aliases, use SRV records, ask in bursts, or keep a TCP connection to their resolver.</summary>
+/// <summary>Clients that cache aliases, use SRV or HTTPS records, ask in bursts, or keep a TCP connection to their resolver.</summary>
 [Trait("Tier", "all")]
 [Collection(nameof(DomainLab))]
 [Trait("Feature", "domain-names")]
@@ -49,6 +49,26 @@ public sealed partial class DomainClientTests(DomainLab lab)
 
         Assert.True(await pod.ReachesAsync(Address(32, v6)));
         Assert.False(await pod.ReachesAsync(Address(33, v6), DomainPod.Briefly));
+    });
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task An_HTTPS_record_allows_its_hints_and_its_target_only_by_its_own_name(bool v6) => lab.TestAsync(async () =>
+    {
+        await using var pod = await lab.AddPodAsync(lab.First, "www.site.test");
+        await using var other = await lab.AddPodAsync(lab.First, "pool.site.test");
+        lab.Answer(37, ttl: 300);
+        var target = await pod.ResolveAsync(Scripted(v6), "pool.site.test", v6);
+        Assert.False(await pod.ReachesAsync(target, DomainPod.Briefly));
+        lab.Script = query => DnsWire.Answer(query, DnsWire.Binding(1, "pool.site.test", 300, Address(38, v6)));
+
+        foreach (var client in new[] { pod, other })
+            Assert.NotNull(await LabDns.AskAsync(client.Namespace, Scripted(v6), DnsWire.Query("www.site.test", v6)));
+
+        Assert.True(await pod.ReachesAsync(Address(38, v6)));
+        Assert.True(await pod.ReachesAsync(target));
+        Assert.False(await other.ReachesAsync(Address(38, v6), DomainPod.Briefly));
     });
 
     [SkippableFact]

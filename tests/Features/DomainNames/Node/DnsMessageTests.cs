@@ -34,6 +34,22 @@ public sealed class DnsMessageTests
     public void A_TTL_is_between_0_and_a_week(uint ttl, int seconds) =>
         Assert.Equal($"www.example.org  192.0.2.1/{seconds}", Read(DnsWire.Address(null, s_first, ttl)));
 
+    [Theory]
+    [InlineData(1, null, "192.0.2.1/30 2001:db8::2/30", null)]
+    [InlineData(1, "pool.cdn.test", "192.0.2.1/30 2001:db8::2/30", "pool.cdn.test")]
+    [InlineData(0, "pool.cdn.test", "", "pool.cdn.test")]
+    [InlineData(0, null, "", null)]
+    public void An_HTTPS_record_points_to_its_target_and_its_hints_count_only_for_its_own_name(int priority, string? target, string addresses, string? link)
+    {
+        var record = DnsWire.Binding(priority, target, 30, s_first, s_second);
+
+        var response = DnsResponse.Read(DnsWire.Answer(s_query, record))!;
+
+        Assert.Equal($"www.example.org  {addresses}", Read(record));
+        Assert.Equal(link, response.Links.SingleOrDefault()?.Target);
+        Assert.All(response.Targets, other => Assert.Empty(other.Addresses));
+    }
+
     [Fact]
     public void A_CNAME_loop_is_malformed() =>
         Assert.Null(Read(DnsWire.Alias(null, "a.test", 1), DnsWire.Alias("a.test", "www.example.org", 1), DnsWire.Address("a.test", s_first, 1)));
@@ -127,7 +143,8 @@ public sealed class DnsMessageTests
     public void Damaged_frames_never_throw()
     {
         var (random, reader) = (new Random(3), new MessageReader());
-        var answer = DnsWire.Answer(s_query, DnsWire.Alias(null, "a.test", 1), DnsWire.Address("a.test", s_first, 30), DnsWire.Address("a.test", s_second, 30));
+        var answer = DnsWire.Answer(s_query, DnsWire.Alias(null, "a.test", 1), DnsWire.Address("a.test", s_first, 30), DnsWire.Address("a.test", s_second, 30),
+            DnsWire.Binding(1, "b.test", 30, s_first, s_second));
         byte[][] frames =
         [
             .. new[] { s_first, s_second }.SelectMany(from => (byte[][])[DnsFrames.Udp(from, answer),

@@ -1,6 +1,6 @@
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The CNAME and SRV records that one pod may have cached. It may then ask only for their targets.</summary>
+/// <summary>The CNAME, SRV, SVCB and HTTPS records that one pod may have cached. It may then ask only for their targets.</summary>
 /// <param name="isAllowed">Whether a rule has the name. At a limit, such a record goes last.</param>
 internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
 {

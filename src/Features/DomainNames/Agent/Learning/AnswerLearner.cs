@@ -276,8 +276,9 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             if (pod.Aliases.Add(link.Name, link.Target, ExpiryOf(link.TtlSeconds, now), now))
                 targets.Add(link.Target);
         }
-        // A response without addresses may point to a name that the pod has resolved before.
-        return [.. (answers.Count > 0 ? answers : pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerived)];
+        // The pod may have resolved a target before, for which this response has no address.
+        targets.ExceptWith(answers.SelectMany(answer => answer.Names));
+        return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerived)];
     }
 
     /// <summary>Gives the pod a held packet. It already has a copied one.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Net;
 using ARSoft.Tools.Net;
 using ARSoft.Tools.Net.Dns;
 using Fabric.Messages;
@@ -21,10 +22,10 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
 
     private static readonly DnsResponse s_none = new("", [], []);
 
-    /// <summary>The CNAME records of the chain, and the SRV records at its end.</summary>
+    /// <summary>The CNAME records of the chain, and the SRV, SVCB and HTTPS records at its end.</summary>
     public ImmutableArray<DnsAlias> Links { get; init; } = [];
 
-    /// <summary>The addresses that the additional section has for the targets of these SRV records.</summary>
+    /// <summary>The addresses that the additional section has for the targets of the records at the end.</summary>
     public ImmutableArray<DnsResponse> Targets { get; init; } = [];
 
     /// <summary>As <see cref="FailedLookup.Error"/>; null if the response has none.</summary>
@@ -78,14 +79,39 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         if (!chain.All(IsName))
             return s_none;
         var asked = chain is [var first, var second, ..] && first.StartsWith($"{second}.", StringComparison.Ordinal) ? second : chain[0];
-        DnsAlias[] services =
-            [.. records[chain[^1]].OfType<SrvRecord>().Select(r => new DnsAlias(chain[^1], TextOf(r.Target), TtlOf(r))).Where(s => IsName(s.Target))];
+        var last = records[chain[^1]].ToArray();
+        DnsAlias[] services = [.. last.Select(r => new DnsAlias(chain[^1], TargetOf(r, chain[^1]), TtlOf(r))).Where(s => IsName(s.Target))];
         return new DnsResponse(asked, [.. chain.Where(name => name != asked)],
-            [.. records[chain[^1]].OfType<AddressRecordBase>().Select(r => (IpAddress.From(r.Address), Math.Min(ttl, TtlOf(r))))])
+            [.. last.SelectMany(AddressesOf, (record, address) => (IpAddress.From(address), Math.Min(ttl, TtlOf(record))))])
         {
-            Links = [.. links, .. services],
+            Links = [.. links, .. services.Where(service => service.Target != service.Name)],
             Targets = services.Length == 0 ? [] : TargetsOf(services, ByName(additional)),
         };
+    }
+
+    /// <returns>Empty if the record points to no host. Priority 0 makes an SVCB record an alias (RFC 9460, 2.5).</returns>
+    private static string TargetOf(DnsRecordBase record, string owner) => record switch
+    {
+        SrvRecord service => TextOf(service.Target),
+        SvcBRecord { Priority: > 0, Target.LabelCount: 0 } => owner,
+        SvcBRecord binding => TextOf(binding.Target),
+        _ => "",
+    };
+
+    /// <summary>Hints count for the record's own name and not for its target, because no resolver checks them against the target's zone.</summary>
+    private static IEnumerable<IPAddress> AddressesOf(DnsRecordBase record) => record switch
+    {
+        AddressRecordBase address => [address.Address],
+        SvcBRecord { Priority: > 0 } binding => binding.Parameters.Values.SelectMany(HintsOf),
+        _ => [],
+    };
+
+    /// <summary>The library exposes hints only in their presentation format, as in <c>ipv4hint=192.0.2.1,192.0.2.2</c>.</summary>
+    private static IEnumerable<IPAddress> HintsOf(ServiceBindingParameterBase parameter)
+    {
+        if (parameter.Key is not (ServiceBindingParameterKey.IPv4Hint or ServiceBindingParameterKey.IPv6Hint))
+            return [];
+        return $"{parameter}".Split('=', ',').Skip(1).Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
     }
 
     /// <summary>A target must not be an alias (RFC 2782), so only its own address records count.</summary>
