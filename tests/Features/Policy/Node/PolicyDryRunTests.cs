@@ -266,6 +266,23 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
         Assert.StartsWith(expected, Assert.Single(results), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("10.96.0.9", false)]
+    [InlineData("192.0.2.50", true)]
+    public async Task With_kube_proxy_an_external_IP_needs_a_rule_beside_its_endpoint(string address, bool isCut)
+    {
+        _seen.Clear();
+        _seen.Add(Seen("10.244.1.11") with { HostServices = [new PolicyPeer(Cidr.Parse($"{address}/32"), new PortRange(PortRange.Tcp, 80))] });
+
+        var answer = await TestAsync(["""
+            { "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": { "name": "to-db" },
+              "spec": { "podSelector": {}, "policyTypes": ["Egress"], "egress": [{ "to": [{ "podSelector": { "matchLabels": { "app": "db" } } }] }] } }
+            """]);
+
+        Assert.Equal(isCut ? ["""{to: [{ipBlock: {cidr: "192.0.2.50/32"}}], ports: [{protocol: TCP, port: 80}]}"""] : [],
+            answer.Cut.Select(cut => cut.Remedy!.Split("shop/web: ")[1]));
+    }
+
     private async Task<PolicyTestAnswer> TestAsync(string[] policies, params string[] deleted)
     {
         var api = new SimulatedKubernetesApi(_api);

@@ -159,22 +159,20 @@ internal sealed class ClusterPods
         IKubernetesApi api, ResourceKind<T> kind, bool mayBeAbsent, [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
-        string? next = null;
-        do
+        await using var objects = api.ListAllAsync(kind, ObjectQuery.All, PageSize, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        while (await MoveNextAsync())
+            yield return objects.Current;
+
+        async ValueTask<bool> MoveNextAsync()
         {
-            ObjectPage<T> page;
             try
             {
-                page = await api.ListAsync(kind, ObjectQuery.All, PageSize, next, null, cancellationToken);
+                return await objects.MoveNextAsync();
             }
             catch (KubernetesException e) when (mayBeAbsent && e.Fault is (ApiFault.NotFound or ApiFault.Forbidden))
             {
-                yield break;
+                return false;
             }
-            foreach (var o in page.Items)
-                yield return o;
-            next = page.Continue;
         }
-        while (next is not null);
     }
 }

@@ -26,7 +26,7 @@ internal sealed record DryRunConnection(
     /// <summary>The names of the source's other targets, which may be LoadBalancer IPs of this one.</summary>
     public required Func<ConnectionTuple, IEnumerable<string>> OtherNames { get; init; }
 
-    /// <summary>The same connection before kube-proxy translated it.</summary>
+    /// <summary>The same connection before kube-proxy translated it, if that was to a LoadBalancer IP or an external IP.</summary>
     public required ImmutableArray<ConnectionTuple> HostServices { get; init; }
 
     /// <summary>Whether the source's DNS answers are known to have been recorded, so that a target without a name had none.</summary>
@@ -46,8 +46,11 @@ internal sealed record DryRunConnection(
 
     private bool DependsOnUnknownName(PolicyEvaluator evaluator, PolicyVerdict refusal) => Domains.IsEmpty && !WereAnswersRead
         && refusal.Direction == PolicyDirection.Egress
-        && evaluator.LoadBalancers.OriginsOf(Connection).Concat(Target is null ? [Connection] : [])
-            .Any(connection => evaluator.MayAcceptBefore(refusal.Rule, refusal.Pod, connection));
+        && Requested(evaluator).Any(connection => evaluator.MayAcceptBefore(refusal.Rule, refusal.Pod, connection));
+
+    /// <summary>The forms of the connection whose target the source may have resolved.</summary>
+    private IEnumerable<ConnectionTuple> Requested(PolicyEvaluator evaluator) =>
+        evaluator.LoadBalancers.OriginsOf(Connection).Concat(HostServices).Concat(Target is null ? [Connection] : []);
 
     /// <summary>One allowed name opens an address only for a pod that has resolved that name.</summary>
     private DryRunResult? CompareEachName(PolicyEvaluator before, PolicyEvaluator after)
@@ -66,19 +69,19 @@ internal sealed record DryRunConnection(
     {
         if (refusal.Direction == PolicyDirection.Ingress)
             return PolicyRemedy.ForPeer(refusal, Source?.Pod);
-        var requested = evaluator.LoadBalancers.OriginsOf(Connection).Concat(Target is null ? [Connection] : []).Where(c => c.Target == ResolvedAddress);
+        var requested = Requested(evaluator).Where(c => c.Target == ResolvedAddress);
         if (!names.IsEmpty && refusal.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
             return PolicyRemedy.ForDomains(evaluator.Evaluate(refusal.Pod, PolicyDirection.Egress, named), names) ?? refusal.Remedy;
         return refusal is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(refusal.Connection.Target)
             ? PolicyRemedy.ForLoadBalancer(refusal)
-            : PolicyRemedy.ForPeer(refusal, Target?.Pod);
+            : PolicyRemedy.ForPeer(refusal, HostServices.Contains(refusal.Connection) ? null : Target?.Pod);
     }
 
     /// <summary>Why the connection is not allowed; null if it is.</summary>
     private PolicyVerdict? Refusal(PolicyEvaluator evaluator, ImmutableArray<string> names)
     {
         evaluator.NamesOf = connection => connection.Target == ResolvedAddress ? names : OtherNames(connection);
-        return HostServices.Where(service => evaluator.LoadBalancers.Contains(service.Target)).Append(Connection)
+        return HostServices.Append(Connection)
             .Select(leg => RefusalAt(Source, PolicyDirection.Egress, leg, evaluator)).FirstOrDefault(refusal => refusal is not null)
             ?? RefusalAt(Target, PolicyDirection.Ingress, Connection, evaluator);
     }
