@@ -9,22 +9,24 @@ namespace Fabric.FlowRecords;
 /// <param name="Notes">Notes on where the policies allow more than the recorded traffic, or omit some of it.</param>
 internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
 {
+    /// <summary>With more external peers on one port, a note warns that others may follow.</summary>
+    public const int FewAddresses = 16;
+
     /// <summary>If more external clients use one port, it counts as public, and the rule allows all addresses.</summary>
-    public const int MaxAddresses = 16;
+    public const int MaxAddresses = 1000;
 
     private const string NamespaceLabel = "kubernetes.io/metadata.name";
 
     /// <param name="isAudited">Whether the policies begin in audit mode.</param>
     /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
-    /// <param name="gateways">The addresses with which nodes masquerade the clients of Services.</param>
     public static PolicySuggestion Of(
-        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods, IReadOnlyCollection<IpAddress> gateways)
+        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods, ServiceTranslation translation)
     {
         var notes = new SortedSet<string>(StringComparer.Ordinal);
         var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);
         var sides = new List<Side>();
         var flows = records.Select(r => r.Flow).Where(flow => flow.Lookup is null).Distinct();
-        foreach (var side in flows.SelectMany(flow => SidesOf(flow, gateways)).Where(side => side.Pod.Namespace == ns))
+        foreach (var side in flows.SelectMany(flow => SidesOf(flow, translation)).Where(side => side.Pod.Namespace == ns))
         {
             if (side.Flow.Verdict == TrafficVerdict.Denied)
                 notes.Add($"denied traffic is left out. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
@@ -48,16 +50,31 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
 
     public static string AuditCommand(string ns) => $"kubectl annotate namespace {ns} {Fabric.Policy.PolicyReader.Audit}=true";
 
-    /// <summary>Policies see a masqueraded client as the node that it came through, and next time that may be any node.</summary>
-    private static IEnumerable<Side> SidesOf(TrafficFlow flow, IReadOnlyCollection<IpAddress> gateways)
+    private static IEnumerable<Side> SidesOf(TrafficFlow flow, ServiceTranslation translation)
     {
-        yield return new Side(flow.Source, flow.Target, PolicyDirection.Egress, flow);
-        var seen = flow.TranslatedSource ?? flow.Source.Address;
-        var isMasqueraded = flow.TranslatedSource is not null || gateways.Contains(seen);
-        if (flow.TranslatedSource is not null || !isMasqueraded)
-            yield return new Side(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
-        foreach (var gateway in isMasqueraded ? gateways.Where(address => address.IsV6 == seen.IsV6).Append(seen).Distinct() : [])
-            yield return new Side(flow.Target, new TrafficEnd(gateway, TrafficEndKind.External), PolicyDirection.Ingress, flow, IsMasqueraded: true);
+        var egress = new Side(flow.Source, flow.Target, PolicyDirection.Egress, flow);
+        yield return egress;
+        // With kube-proxy, and at another node's node port, egress rules see the requested address.
+        if (flow.HasEndpoint && translation.IsToExternalAddress(flow) && !HasName(egress))
+        {
+            var requested = new TrafficEnd(flow.RequestedAddress, TrafficEndKind.External);
+            yield return egress with { Peer = requested, Flow = flow with { Target = requested, Port = flow.Service!.Port, Service = null } };
+        }
+        var ingress = new Side(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
+        if (!translation.Gateways.Contains(flow.Source.Address))
+            yield return ingress;
+        // A pod reaches itself through its own Service, whichever address it is given on the way.
+        if (flow.Source.Address == flow.Target.Address)
+            yield break;
+        if (!translation.MayMasquerade(flow))
+        {
+            if (flow.TranslatedSource is { } translated)
+                yield return ingress with { Peer = new TrafficEnd(translated, TrafficEndKind.External) };
+            yield break;
+        }
+        // Policies see a masqueraded client as the node that it came through, and next time that may be any node.
+        foreach (var gateway in translation.Gateways.Where(address => address.IsV6 == flow.Source.Address.IsV6))
+            yield return ingress with { Peer = new TrafficEnd(gateway, TrafficEndKind.External), IsMasqueraded = true };
     }
 
     private static string NameOf(IEnumerable<Side> workload, HashSet<string> taken)
@@ -142,17 +159,26 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var pods = sides.Select(s => s.Peer).Where(end => end is { Namespace: not null, Labels: not null })
             .Select(end => new Peer(end.Namespace, end.Labels, null));
         var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
-        var areMany = addresses.Length > MaxAddresses || addresses.Any(address => address.Bits == 0);
-        var isOpen = areMany && sides[0].Direction == PolicyDirection.Ingress;
-        if (sides.Any(side => side.IsMasqueraded))
+        // A node sums the addresses beyond its limit as the unspecified one.
+        var areSummed = addresses.Any(address => address.Bits == 0);
+        var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areSummed || addresses.Length > FewAddresses);
+        var isOpen = isIngress && (areSummed || addresses.Length > MaxAddresses);
+        if (sides.Where(side => side.IsMasqueraded).ToArray() is [_, ..] masqueraded)
         {
+            var remedy = masqueraded.All(side => side.Flow.Source.Kind == TrafficEndKind.Pod)
+                ? "Only pods used it that way. If they use the ClusterIP instead, a policy can select them"
+                : "With externalTrafficPolicy: Local, a policy can name the clients";
             note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
                 + (isOpen ? "all addresses" : "today's nodes, and must be extended for a new one")
-                + ". With externalTrafficPolicy: Local, a policy can name the clients");
+                + $". {remedy}");
         }
         else if (isOpen)
         {
-            note($"{sides[0].Flow.PortName} is open to all addresses, because more than {MaxAddresses} used it");
+            note($"{sides[0].Flow.PortName} is open to all addresses, because its clients are too many to list");
+        }
+        else if (areMany && isIngress)
+        {
+            note($"{sides[0].Flow.PortName} is allowed only from the {addresses.Length} recorded addresses. If it has other clients, replace them by their range");
         }
         else if (areMany)
         {

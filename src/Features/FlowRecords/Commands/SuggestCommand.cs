@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
@@ -5,6 +6,7 @@ using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.Messages;
 using Fabric.Policy;
+using Fabric.Services;
 
 namespace Fabric.FlowRecords;
 
@@ -44,8 +46,14 @@ internal sealed class SuggestCommand(CommonOptions common)
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
         var traffic = await ClusterTraffic.AskAsync(agent, null, query, cancellationToken);
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
-        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), await PodsAsync(agent, members, cancellationToken),
-            [.. members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1))]);
+        var nodes = await AskNodesAsync(agent, members, cancellationToken);
+        var gateways = members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1));
+        var translation = new ServiceTranslation([.. gateways])
+        {
+            ServiceCidrs = [.. nodes.SelectMany(node => node.ServiceCidrs ?? []).Distinct()],
+            ClusterWide = await ClusterWideServicesAsync(agent, cancellationToken),
+        };
+        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), nodes.SelectMany(node => node.Pods), translation);
         await ObserveCommand.WarnAsync(traffic);
         foreach (var note in suggestion.Notes)
             await Console.Error.WriteLineAsync($"fabric: {note}");
@@ -60,21 +68,30 @@ internal sealed class SuggestCommand(CommonOptions common)
         return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
-    /// <summary>The last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
-    private static async Task<List<RecordedPod>> PodsAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
+    private static async Task<ImmutableHashSet<string>> ClusterWideServicesAsync(AgentClient agent, CancellationToken cancellationToken)
     {
-        var (path, json, pods) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<RecordedPod>());
+        var (_, services) = await agent.GetAsync(ServicesFeature.Path, ServiceAnswerJson.Default.ServicesAnswer, cancellationToken);
+        return [.. services.Frontends.Where(f => f.ExternalTrafficPolicy == TrafficPolicy.Cluster).Select(f => $"{f.Namespace}/{f.Name}")];
+    }
+
+    /// <summary>Asks for the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
+    private static async Task<List<ConnectionsAnswer>> AskNodesAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
+    {
+        var (path, json, answers) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<ConnectionsAnswer>());
         var others = NodeQuery.AskEach(agent, NodeQuery.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
         try
         {
-            pods.AddRange((await agent.GetAsync(path, json, cancellationToken)).Answer.Pods);
+            answers.Add((await agent.GetAsync(path, json, cancellationToken)).Answer);
         }
         catch (CommandException e)
         {
             await Console.Error.WriteLineAsync($"fabric: the selectors are compared only with pods that had traffic: {e.Message}");
         }
         foreach (var other in others)
-            pods.AddRange(await other.Answer is (_, { } answer, _) ? answer.Pods : []);
-        return pods;
+        {
+            if (await other.Answer is (_, { } answer, _))
+                answers.Add(answer);
+        }
+        return answers;
     }
 }

@@ -16,7 +16,11 @@ public sealed record ConnectionsAnswer(
     string? Fault,
     int LeftOut,
     ImmutableArray<RecordedPod> Pods,
-    ImmutableArray<RecordedConnection> Connections);
+    ImmutableArray<RecordedConnection> Connections)
+{
+    /// <summary>The ranges of ClusterIPs; null if the node does not know them.</summary>
+    public ImmutableArray<Cidr>? ServiceCidrs { get; init; }
+}
 
 /// <summary>All connections between the same two addresses to the same port.</summary>
 /// <param name="Network">The virtual network; null: the default one.</param>

@@ -11,6 +11,11 @@ namespace Fabric.Cli.Tests.Traffic;
 [Trait("Feature", "policies")]
 public sealed class PolicySuggestionTests
 {
+    private static readonly ServiceTranslation s_translation = new([IpAddress.Parse("10.244.1.1"), IpAddress.Parse("10.244.2.1")])
+    {
+        ServiceCidrs = [Cidr.Parse("10.96.0.0/16")], ClusterWide = ["shop/everywhere"],
+    };
+
     [Fact]
     public void Each_workload_gets_a_policy_with_its_peers_and_ports()
     {
@@ -57,12 +62,21 @@ public sealed class PolicySuggestionTests
     }
 
     [Theory]
-    [InlineData(PolicySuggestion.MaxAddresses, "192.0.2.1/32", 0)]
-    [InlineData(PolicySuggestion.MaxAddresses + 1, "0.0.0.0/0", 1)]
-    public void Many_external_clients_open_their_port_and_that_is_said(int clients, string cidr, int notes)
+    [InlineData(PolicySuggestion.FewAddresses, PolicySuggestion.FewAddresses, "/32", null)]
+    [InlineData(PolicySuggestion.FewAddresses + 1, PolicySuggestion.FewAddresses + 1, "/32", "only from the 17 recorded addresses")]
+    [InlineData(PolicySuggestion.MaxAddresses, PolicySuggestion.MaxAddresses, "/32", "only from the 1000 recorded addresses")]
+    [InlineData(PolicySuggestion.MaxAddresses + 1, 1, "0.0.0.0/0", "open to all addresses")]
+    public void External_clients_are_listed_unless_they_are_too_many(int clients, int blocks, string ending, string? note)
     {
-        var suggestion = Suggest([.. Enumerable.Range(1, clients).Select(n => Direct with { Source = External($"192.0.2.{n}") })]);
-        Assert.Equal((cidr, notes), ((string?)suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]![0]!["ipBlock"]!["cidr"], suggestion.Notes.Length));
+        var suggestion = Suggest([.. Enumerable.Range(0, clients).Select(n => Direct with { Source = External($"198.18.{n / 250}.{n % 250 + 1}") })]);
+
+        var peers = suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray();
+        Assert.Equal(blocks, peers.Count);
+        Assert.All(peers, peer => Assert.EndsWith(ending, (string?)peer!["ipBlock"]!["cidr"], StringComparison.Ordinal));
+        if (note is null)
+            Assert.Empty(suggestion.Notes);
+        else
+            Assert.Contains(note, Assert.Single(suggestion.Notes), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -94,7 +108,7 @@ public sealed class PolicySuggestionTests
     {
         RecordedPod[] idle = [Seen("ledger", "app=web,tier=db"), Seen("web-canary-1a-x", "app=web,pod-template-hash=1a")];
 
-        var suggestion = PolicySuggestion.Of([Record(Direct)], "shop", isAudited: false, idle, []);
+        var suggestion = PolicySuggestion.Of([Record(Direct)], "shop", isAudited: false, idle, s_translation);
 
         const string Selector = """{"matchLabels":{"app":"web"},"matchExpressions":[{"key":"tier","operator":"NotIn","values":["db"]}]}""";
         Assert.Equal(Selector, suggestion.Policies[1]["spec"]!["podSelector"]!.ToJsonString());
@@ -123,12 +137,49 @@ public sealed class PolicySuggestionTests
         var flow = isClientKnown ? Direct with { Source = External("192.0.2.10"), TranslatedSource = gateways[0] }
             : Direct with { Source = new TrafficEnd(gateways[1], TrafficEndKind.Node, B) };
 
-        var suggestion = PolicySuggestion.Of([Record(flow)], "shop", isAudited: false, [], gateways);
+        var suggestion = PolicySuggestion.Of([Record(flow)], "shop", isAudited: false, [], new ServiceTranslation([.. gateways]));
 
         Assert.Equal(["10.244.1.1/32", "10.244.2.1/32", .. isClientKnown ? ["192.0.2.10/32"] : Array.Empty<string>()],
             suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray().Select(peer => $"{peer!["ipBlock"]!["cidr"]}"));
         Assert.StartsWith("db-observed: tcp/5432 is open to every client of a node port", suggestion.Notes.Single(), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("shop/everywhere", "10.244.1.1/32 10.244.2.1/32 192.0.2.10/32", 1)]
+    [InlineData("shop/local", "192.0.2.10/32", 0)]
+    public void A_client_that_another_node_would_masquerade_is_allowed_through_every_node(string service, string blocks, int notes)
+    {
+        var suggestion = Suggest(Direct with { Source = External("192.0.2.10"), Service = new TrafficService(service, null, 80) });
+
+        var peers = suggestion.Policies.Single()["spec"]!["ingress"]![0]!["from"]!.AsArray();
+        Assert.Equal((blocks, notes), (string.Join(' ', peers.Select(peer => $"{peer!["ipBlock"]!["cidr"]}")), suggestion.Notes.Length));
+    }
+
+    [Theory]
+    [InlineData("192.0.2.50", true)]
+    [InlineData("10.96.0.9", false)]
+    public void The_address_of_a_Service_gets_a_rule_beside_its_endpoint_unless_it_is_a_ClusterIP(string address, bool hasRule)
+    {
+        var rules = Suggest(Direct with { Service = Service with { Address = IpAddress.Parse(address) } }).Policies[1]["spec"]!["egress"]!.AsArray();
+
+        const string ToEndpoint = """{"to":[{"podSelector":{"matchLabels":{"app":"db"}}}],"ports":[{"protocol":"TCP","port":5432}]}""";
+        const string ToAddress = """{"to":[{"ipBlock":{"cidr":"192.0.2.50/32"}}],"ports":[{"protocol":"TCP","port":80}]}""";
+        Assert.Equal(hasRule ? [ToEndpoint, ToAddress] : [ToEndpoint], rules.Select(rule => rule!.ToJsonString()));
+    }
+
+    [Fact]
+    public void A_pod_that_calls_itself_through_kube_proxy_needs_no_rule()
+    {
+        var suggestion = Suggest(Direct with { Source = Db, Service = Service, TranslatedSource = IpAddress.Parse("10.244.2.2") });
+
+        Assert.Equal(["podSelector", "policyTypes"], suggestion.Policies.Single()["spec"]!.AsObject().Select(field => field.Key));
+        Assert.Empty(suggestion.Notes);
+    }
+
+    [Fact]
+    public void Pods_that_are_masqueraded_at_a_LoadBalancer_IP_are_pointed_to_the_ClusterIP() => Assert.EndsWith(
+        "If they use the ClusterIP instead, a policy can select them",
+        Suggest(Direct with { TranslatedSource = s_translation.Gateways[0] }).Notes.Single(), StringComparison.Ordinal);
 
     [Fact]
     public void Denied_traffic_points_to_audit_mode_and_a_ClusterIP_gets_no_rule()
@@ -140,5 +191,5 @@ public sealed class PolicySuggestionTests
     }
 
     private static PolicySuggestion Suggest(params TrafficFlow[] flows) =>
-        PolicySuggestion.Of([.. flows.Select(flow => Record(flow))], "shop", isAudited: false, [], []);
+        PolicySuggestion.Of([.. flows.Select(flow => Record(flow))], "shop", isAudited: false, [], s_translation);
 }

@@ -31,11 +31,13 @@ internal sealed class ClusterConnections(
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(30);
 
     /// <param name="of">The pods whose connections are requested; empty for all pods.</param>
-    public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(() =>
+    public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(async () =>
     {
         var namespaces = policies.Followed?.Namespaces;
-        return recorder?.ReadConnectionsAsync(of.IsEmpty ? null : IsWanted, most, cancellationToken) ?? Task.FromResult(
-            new ConnectionsAnswer(time.GetUtcNow(), node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], []));
+        var answer = recorder is null
+            ? new ConnectionsAnswer(time.GetUtcNow(), node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], [])
+            : await recorder.ReadConnectionsAsync(of.IsEmpty ? null : IsWanted, most, cancellationToken);
+        return answer with { ServiceCidrs = state().Bridge.Configured?.ServiceCidrs };
 
         bool IsWanted(RecordedPod pod) =>
             of.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
