@@ -6,19 +6,18 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Describes a denial by the change that led to it, and by a policy that allows just this connection.</summary>
+/// <summary>Describes a denial by the change that led to it, and by the rules that nearly allow the connection.</summary>
 internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
-    private const int MaxNameLength = 200;
-
     /// <param name="chain">The events that led to the dropping flow.</param>
-    public Finding Describe(Route route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain)
+    /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
+    public Finding Describe(Route route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain, PolicyVerdict? atTarget)
     {
         var verdict = dropped.Ruling!;
         var isIngress = verdict.Direction == PolicyDirection.Ingress;
         var peerEnd = isIngress ? route.Client : leg?.Target;
         var isMasqueraded = isIngress && verdict.Connection.Source != route.Source;
-        var (pod, peer) = (LabelsOf(dropped.Node.Name, verdict.Pod.Key), isMasqueraded ? null : LabelsOf(peerEnd?.Node, peerEnd?.Pod));
+        var peer = isMasqueraded ? null : LabelsOf(peerEnd?.Node, peerEnd?.Pod);
         var reason = verdict switch
         {
             { Outcome: PolicyOutcome.Denied } => $"{verdict.Rule} denies it",
@@ -33,43 +32,24 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
             newest is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {newest} started." : null,
             .. verdict.Closest.Select(rule => $"{rule}."),
             peer is not null && period.IsOpen && verdict.Closest.Any(rule => !rule.IsOtherPort) ? $"{peerEnd} has the labels {Format(peer.Labels)}." : null,
-            leg is not null && leg.Port != route.Port && verdict.Closest.Any(rule => rule.IsOtherPort)
+            leg is not null && leg.Port != route.Port && verdict.Closest.Any(HasServicePort)
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
                 : null,
             leg is { Target.Pod: null } && !route.Frontends.IsEmpty ? $"Policies see the endpoint's address {leg.Address}, and not the Service's." : null,
             isMasqueraded ? $"Policies see the client as {verdict.Connection.Source}, because a node masquerades it." : null,
+            atTarget is null ? null : $"At the destination it would be dropped too: {atTarget.Reason}.",
         ];
         return new Finding(Cause.Policy, reason, period, leg)
         {
             Changes = ChangesOf(route, leg, period, verdict, chain),
             Evidence = [.. facts.OfType<string>()],
-            Remedy = isMasqueraded ? new Remedy("Set the Service's externalTrafficPolicy to Local, so that a rule can name the client.")
-                : leg is null ? new Remedy(Wording.Sentence(PolicyRemedy.ForLoadBalancer(verdict)))
-                : RemedyOf(dropped, pod, peer, peerEnd!),
+            Remedy = new PolicyRemedies(LabelsOf).For(route, leg, dropped, atTarget),
         };
+
+        bool HasServicePort(NearMiss near) => near.IsOtherPort && near.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
     }
 
     private static string Format(IEnumerable<KeyValuePair<string, string>> labels) => Wording.List(labels.Select(label => $"{label.Key}={label.Value}"));
-
-    private static Remedy RemedyOf(PacketOutcome.Dropped dropped, PodInfo? pod, PodInfo? peer, ConnectionEnd peerEnd)
-    {
-        var (verdict, advice) = (dropped.Ruling!, dropped.Explanation!.Remedy ?? "");
-        var address = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
-        // Another feature knows better, as for a domain name. And a pod must never be allowed by its address.
-        if (advice != verdict.Remedy || pod is null || peer is null && dropped.Node.Bridge!.ClusterCidrs.Any(cidr => cidr.Contains(address)))
-            return new Remedy(Wording.Sentence(advice));
-        if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
-            return new Remedy(Wording.Sentence(PolicyRemedy.ForPeer(verdict, peer) ?? advice));
-        var words = $"{PodNames.WorkloadOf(pod.Name)} {verdict.Direction} {PodNames.WorkloadOf($"{peerEnd}")} {verdict.Connection.Service}";
-        var name = string.Concat(words.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
-            .Trim('-');
-        string[] manifest =
-        [
-            "", "apiVersion: networking.k8s.io/v1", "kind: NetworkPolicy", $"metadata: {{name: {name}, namespace: \"{pod.Namespace}\"}}", "spec:",
-            .. spec.Select(line => $"  {line}"), "",
-        ];
-        return new Remedy("To allow just this:", $"echo {Wording.Quote(string.Join('\n', manifest))} | kubectl apply -f -");
-    }
 
     /// <summary>The objects that the journal names as the cause; otherwise any that the verdict depends on.</summary>
     private ImmutableArray<ObjectChange> ChangesOf(Route route, Leg? leg, Period period, PolicyVerdict verdict, CauseChain? chain)

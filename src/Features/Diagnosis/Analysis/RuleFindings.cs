@@ -90,7 +90,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         var last = period.IsOpen ? source.End : period.To.AddMilliseconds(-1);
         var notes = isExplained ? await ITraceStep.NotesAsync(exchange, histories, last, cancellationToken) : [];
         var finding = exchange.Fault is PacketOutcome.Dropped { Ruling: not null } dropped
-            ? _policies.Describe(route, leg, period, dropped, chain)
+            ? _policies.Describe(route, leg, period, dropped, chain, period.IsOpen ? await DenialAtTargetAsync(leg, exchange, dropped.Ruling!) : null)
             : new Finding(Cause.Dropped, exchange.Missing ?? $"its {(exchange.HasArrived ? "replies" : "packets")} are {exchange.Fault}", period, leg)
             {
                 Remedy = RemedyOf(result, chain),
@@ -100,6 +100,16 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             ? [$"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}"]
             : [];
         return finding with { Evidence = [.. origin, .. finding.Evidence, .. notes.Select(Wording.Sentence)] };
+    }
+
+    /// <summary>A packet that its source's policies drop never meets the target's, which a remedy must satisfy too.</summary>
+    private async Task<PolicyVerdict?> DenialAtTargetAsync(Leg? leg, Exchange exchange, PolicyVerdict verdict)
+    {
+        if (verdict.Direction != PolicyDirection.Egress || exchange is not { HasArrived: false, Ends: { Target: not null } ends }
+            || leg?.Target.Node is not { } node || !histories.TryGetValue(node, out var history))
+            return null;
+        var at = source.Range.Until is { } until ? new EventBound(null, until) : (EventBound?)null;
+        return ends.Ask((await history.StateAsync(at, source.Cancellation)).State, PolicyDirection.Ingress) is { IsAllowed: false } denial ? denial : null;
     }
 
     private static Remedy? RemedyOf(RuleResult result, CauseChain? chain)

@@ -92,7 +92,8 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
             var hidesClient = route.FrontendPacket is not null && service.ExternalPolicy == TrafficPolicy.Cluster
                 && (isByHost || isExternal && node != route.Entry);
             var gateway = source.Nodes.FirstOrDefault(known => known.Name == (route.Entry ?? node))?.GatewayOf(route.Source.IsV6);
-            var seen = hidesClient ? gateway ?? masqueraded : OwnerOf(endpoint.Address)?.Has(endpoint.Address) == false ? masqueraded : null;
+            var seen = hidesClient ? gateway ?? masqueraded
+                : NodeAddressOf(route) ?? (OwnerOf(endpoint.Address)?.Has(endpoint.Address) == false ? masqueraded : null);
             var number = isHeadless ? route.Port : endpoint.Port!.Port;
             var packet = PacketQuery.Between(seen ?? route.Source, endpoint.Address, route.Protocol, number == 0 ? null : number);
             route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,
@@ -100,6 +101,12 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
         }
         route.Findings.AddRange(period.Except(serving.Select(e => e.Period)).Select(gap => _findings.NoEndpoint(route, service, port, ofFamily, ofPort, gap)));
     }
+
+    /// <summary>The address with which a pod arrives at another node's node port; null for any other route.</summary>
+    private IpAddress? NodeAddressOf(Route route) => route is { Client.Pod: not null, FrontendPacket: not null } && route.Entry != route.Client.Node
+        ? source.Nodes.Where(node => node.Name == route.Client.Node).SelectMany(node => node.Addresses)
+            .Where(address => address.IsV6 == route.Source.IsV6).Select(address => (IpAddress?)address).FirstOrDefault()
+        : null;
 
     /// <summary>The ready endpoints, and the terminating ones while there is none.</summary>
     private static IEnumerable<EndpointPeriod> Serving(List<EndpointPeriod> endpoints, Period period)

@@ -61,7 +61,7 @@ internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTup
             return VerdictFor(answer) switch
             {
                 { Outcome: PolicyOutcome.NoRule } refusal => $"no rule allows {answer.Name} on {refusal.Connection.Service}: {Given(answer, at)}",
-                { Outcome: PolicyOutcome.Denied } refusal => $"{answer.Name} is {refusal.Reason}: {Given(answer, at)}",
+                { Outcome: PolicyOutcome.Denied } refusal => $"the name {answer.Name} is {refusal.Reason}: {Given(answer, at)}",
                 _ => Given(answer, at),
             };
         }

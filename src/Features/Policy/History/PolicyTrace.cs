@@ -26,7 +26,9 @@ internal sealed class PolicyTrace : ITraceStep
     }
 
     public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => PolicyProperties.OfTrace.AddTo(answer,
-        exchange.Fault is PacketOutcome.Dropped { Ruling: { } verdict } end ? TracedPolicy.Of(end.Node.Name, verdict) : null);
+        exchange.Fault is PacketOutcome.Dropped { Ruling: { } verdict, Explanation.Remedy: var remedy } end
+            ? TracedPolicy.Of(end.Node.Name, verdict) with { Remedy = remedy }
+            : null);
 
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories,
         CancellationToken cancellationToken) =>

@@ -84,6 +84,47 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         why.PasteRemedy();
     });
 
+    [SkippableFact]
+    public Task Both_ends_are_isolated() => PlayAsync(async (scene, why) =>
+    {
+        await why.WorksAsync();
+        scene.PutPolicy("db", "db");
+        await UntilDeniedAsync(scene["bystander"], "db-0");
+        scene.PutPolicy("web", "web", "policyTypes: [Egress]");
+        await UntilDeniedAsync(scene.Client, "neighbor");
+        await why.FailsAsync("fails", "policy", "The policies of both ends deny it. To allow just this:");
+        why.PasteRemedy();
+
+        Task UntilDeniedAsync(Pod client, string server) => DomainLab.UntilAsync(
+            async () => !await Scene.ReachesAsync(client.Namespace, scene.AddressOf(server), Scene.TargetPort), $"a policy denies connections to {server}");
+    });
+
+    [SkippableFact]
+    public Task A_pod_may_not_reach_the_node_port_of_another_node() => PlayAsync(async (scene, why) =>
+    {
+        var nodePort = new IPEndPoint(scene.AddressOf(scene.Far), scene.NodePort);
+        scene.Question = ["deploy/web", $"{nodePort}"];
+        scene.Call(nodePort.Address, nodePort.Port);
+        await why.WorksAsync();
+        scene.PutPolicy("web", "web", "policyTypes: [Egress]");
+        await why.FailsAsync("fails", "policy", $"port: {scene.NodePort}");
+        why.PasteRemedy();
+        await why.WorksAsync();
+        Assert.False(await Scene.ReachesAsync(scene.Client.Namespace, scene.AddressOf("db-0"), Scene.TargetPort));
+    });
+
+    [SkippableFact]
+    public Task A_pod_may_not_reach_a_LoadBalancer_IP() => PlayAsync(async (scene, why) =>
+    {
+        var address = await scene.PutLoadBalancerAsync();
+        scene.Question = ["deploy/web", $"{new IPEndPoint(address, Scene.Port)}"];
+        scene.Call(address, Scene.Port);
+        await why.WorksAsync();
+        scene.PutPolicy("web", "web", "policyTypes: [Egress]");
+        await why.FailsAsync("fails", "policy", $"port: {Scene.TargetPort}");
+        why.PasteRemedy();
+    });
+
     /// <remarks>Modelled on kubernetes/website#38267.</remarks>
     [SkippableFact]
     public Task An_egress_policy_blocks_DNS() => PlayAsync(async (scene, why) =>

@@ -83,6 +83,16 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
               ports: [{name: main, protocol: TCP, port: {{port}}, targetPort: {{targetPort}}, nodePort: {{NodePort}} }] }
             """);
 
+    /// <returns>The Service's LoadBalancer IP.</returns>
+    public async Task<IPAddress> PutLoadBalancerAsync()
+    {
+        PutService(type: "LoadBalancer");
+        string? address = null;
+        await DomainLab.UntilAsync(async () => (address = (await lab.Api.GetAsync(ServiceObject.Resource, Ns, "db", default))
+            .Status?.LoadBalancer?.Ingress?.FirstOrDefault()?.Ip) is not null, "the Service has an address");
+        return IPAddress.Parse(address!);
+    }
+
     /// <summary>As the EndpointSlice controller does.</summary>
     /// <param name="port">Null if no container has the named target port.</param>
     public void PutEndpoints(int count = 1, bool isReady = true, int? port = TargetPort)

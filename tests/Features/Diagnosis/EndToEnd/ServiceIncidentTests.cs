@@ -178,11 +178,7 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     [SkippableFact]
     public Task The_source_ranges_of_a_LoadBalancer_exclude_the_client() => PlayAsync(async (scene, why) =>
     {
-        scene.PutService(type: "LoadBalancer");
-        string? address = null;
-        await DomainLab.UntilAsync(async () => (address = (await scene.Lab.Api.GetAsync(ServiceObject.Resource, scene.Ns, "db", default))
-            .Status?.LoadBalancer?.Ingress?.FirstOrDefault()?.Ip) is not null, "the Service has an address");
-        CallFromOutside(scene, IPAddress.Parse(address!), Scene.Port);
+        CallFromOutside(scene, await scene.PutLoadBalancerAsync(), Scene.Port);
         await why.WorksAsync();
         scene.PutService(type: "LoadBalancer", spec: "loadBalancerSourceRanges: [192.0.2.0/24, '2001:db8::/32'],");
         await why.FailsAsync("fails", "sourceRange", "spec.loadBalancerSourceRanges");

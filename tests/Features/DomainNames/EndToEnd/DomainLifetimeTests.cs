@@ -61,7 +61,9 @@ public sealed class DomainLifetimeTests(DomainLab lab)
         await UntilAsync(async () => (await WhyAsync(pod, address))
             .Contains($"the answer came from an untrusted resolver: resolver {Untrusted} answered a.cache.test", StringComparison.Ordinal), "why explains it");
         Assert.Contains($"pod {pod.Name} resolves allowed names with {Untrusted}", await pod.FabricAsync("status"), StringComparison.Ordinal);
-        Assert.Contains("untrusted resolver", await pod.FabricAsync("explain", "drop", pod.Name, $"{address}"), StringComparison.Ordinal);
+        var explanation = await pod.FabricAsync("explain", "drop", pod.Name, $"{address}");
+        Assert.Contains("untrusted resolver", explanation, StringComparison.Ordinal);
+        Assert.Contains($"→ let the pod use the cluster's DNS, or add {Untrusted} to --dns-resolvers", explanation, StringComparison.Ordinal);
     });
 
     [SkippableFact]

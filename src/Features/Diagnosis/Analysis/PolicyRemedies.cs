@@ -1,0 +1,97 @@
+using Fabric.History;
+using Fabric.Kubernetes.Pods;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Writes the NetworkPolicies that allow one denied connection and nothing else, as a command that can be pasted.</summary>
+/// <param name="labelsOf">A pod's labels, by its node and NAMESPACE/NAME; null if they are not known.</param>
+internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf)
+{
+    private const int MaxNameLength = 200;
+
+    /// <param name="leg">Null if the connection was denied before it had an endpoint.</param>
+    /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
+    public Remedy For(Route route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? atTarget)
+    {
+        var verdict = dropped.Ruling!;
+        if (verdict.Direction == PolicyDirection.Ingress && verdict.Connection.Source != route.Source)
+        {
+            return new Remedy(route.Client.Pod is null
+                ? "Set the Service's externalTrafficPolicy to Local, so that a rule can name the client."
+                : "Let the pod connect to the Service's name or ClusterIP, so that a rule can select it by its labels.");
+        }
+        var first = StepFor(route, leg, dropped);
+        if (atTarget is null || leg is null)
+            return Combine([first]);
+        return Combine([first, StepFor(atTarget, labelsOf(leg.Target.Node, atTarget.Pod.Key), route.Client, isPeerAPod: true)]);
+    }
+
+    private static Remedy Combine(Step[] steps)
+    {
+        var advice = steps.Where(step => step.Manifest is null).Select(step => Wording.Sentence(step.Advice)).ToList();
+        var manifests = steps.Select(step => step.Manifest).OfType<string>().ToList();
+        var both = steps.Length > 1 ? "The policies of both ends deny it. " : "";
+        if (manifests.Count == 0)
+            return new Remedy(both + string.Join(' ', advice));
+        return new Remedy(both + (advice is [var other] ? $"{other} For the other end:" : "To allow just this:"),
+            $"echo {Wording.Quote($"\n{string.Join("\n---\n", manifests)}\n")} | kubectl apply -f -");
+    }
+
+    private Step StepFor(Route route, Leg? leg, PacketOutcome.Dropped dropped)
+    {
+        var (verdict, advice) = (dropped.Ruling!, dropped.Explanation!.Remedy ?? "");
+        var (pod, isIngress) = (labelsOf(dropped.Node.Name, verdict.Pod.Key), verdict.Direction == PolicyDirection.Ingress);
+        var address = isIngress ? verdict.Connection.Source : verdict.Connection.Target;
+        if (leg is null && verdict.Outcome == PolicyOutcome.NoRule && new PolicyEvaluator(dropped.Node.State.Policies).LoadBalancers.Contains(address))
+            return ForLoadBalancer(route, verdict, pod);
+        // Another feature knows better, as for a domain name.
+        if (advice != verdict.Remedy)
+            return new Step(advice);
+        // Rules see a node port or an external IP as the address that it is.
+        var peer = isIngress ? route.Client : leg?.Target ?? new ConnectionEnd(null, null, [address], Period.Always);
+        return StepFor(verdict, pod, peer, dropped.Node.Bridge!.ClusterCidrs.Any(cidr => cidr.Contains(address)));
+    }
+
+    /// <param name="pod">The pod whose policies deny it.</param>
+    private Step StepFor(PolicyVerdict verdict, PodInfo? pod, ConnectionEnd peerEnd, bool isPeerAPod)
+    {
+        var peer = labelsOf(peerEnd.Node, peerEnd.Pod);
+        // A pod must never be allowed by its address.
+        if (pod is null || peer is null && isPeerAPod)
+            return new Step(verdict.Remedy ?? "");
+        return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, PodNames.WorkloadOf($"{peerEnd}")));
+    }
+
+    /// <summary>With kube-proxy a rule must match all endpoints, which the Service's selector does.</summary>
+    private static Step ForLoadBalancer(Route route, PolicyVerdict verdict, PodInfo? pod)
+    {
+        var (advice, service) = (PolicyRemedy.ForLoadBalancer(verdict), route.Service?.Versions[^1].Service);
+        var ports = route.Legs.Where(leg => leg.Period.IsOpen).Select(leg => leg.Port).Distinct().ToList();
+        if (pod is null || service?.Selector is not { } selector || ports is not [var port])
+            return new Step(advice);
+        var endpoints = new PodInfo(service.Namespace, service.Name, Workloads.Parse(selector), [], []);
+        return new Step(advice, ManifestOf(verdict with { Connection = verdict.Connection with { Port = port } }, pod, endpoints, service.Key));
+    }
+
+    /// <returns>Null if no further NetworkPolicy can allow the connection.</returns>
+    private static string? ManifestOf(PolicyVerdict verdict, PodInfo pod, PodInfo? peer, string peerName)
+    {
+        if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
+            return null;
+        var words = $"{PodNames.WorkloadOf(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
+        var name = string.Concat(words.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
+            .Trim('-');
+        string[] lines =
+        [
+            "apiVersion: networking.k8s.io/v1", "kind: NetworkPolicy", $"metadata: {{name: {name}, namespace: \"{pod.Namespace}\"}}", "spec:",
+            .. spec.Select(line => $"  {line}"),
+        ];
+        return string.Join('\n', lines);
+    }
+
+    /// <summary>What allows the connection at one of its ends.</summary>
+    /// <param name="Advice">Applies if there is no manifest.</param>
+    private sealed record Step(string Advice, string? Manifest = null);
+}
