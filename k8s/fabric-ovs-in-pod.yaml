@@ -1781,7 +1781,9 @@ spec:
                 type: integer
               conditions:
                 description: Ready, ClusterStore, AgentsReachable and Installed; and
-                  while they apply, ConnectionPressure, FlowsRefused and PodsLeftBehind.
+                  while they apply, ClusterStoreRebuilt, OptionsAccepted, DirectRouting,
+                  BGPEstablished, Encrypted, DomainNames, ConnectionPressure, FlowsRefused
+                  and PodsLeftBehind.
                 items:
                   properties:
                     lastTransitionTime:

@@ -99,7 +99,8 @@ spec:
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   description: >-
-                    Ready, ClusterStore, AgentsReachable and Installed; and while they apply, ConnectionPressure, FlowsRefused and PodsLeftBehind.
+                    Ready, ClusterStore, AgentsReachable and Installed; and while they apply, ClusterStoreRebuilt, OptionsAccepted,
+                    DirectRouting, BGPEstablished, Encrypted, DomainNames, ConnectionPressure, FlowsRefused and PodsLeftBehind.
                   items:
                     type: object
                     required: [type, status]
