@@ -6,7 +6,7 @@ namespace Fabric.Entities;
 /// <summary>Assigns addresses or port numbers to attachments. An attachment has at most one number, and a number at most one owner.</summary>
 /// <remarks>
 /// Allocation is next-fit. A released number is quarantined for <see cref="Quarantine"/>, so that its previous owner's neighbor entries, connections and
-/// packets in flight are gone before it is reused (docs/architecture.md, address reuse). <see cref="Resting"/> maps each quarantined number to the
+/// packets in flight are gone before it is reused (docs/reference/pod-network.md). <see cref="Resting"/> maps each quarantined number to the
 /// time of its release.
 /// </remarks>
 public sealed record Allocator<T>(

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Addresses and routes of the gateway device, which connects the bridge to the host (docs/architecture.md, gateway device).</summary>
+/// <summary>Addresses and routes of the gateway device, which connects the bridge to the host (docs/reference/pod-network.md).</summary>
 public static class GatewayLayout
 {
     public static InterfaceName Device { get; } = new("fabric-gw");

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Contracts;
 
-/// <summary>What every host promises (docs/architecture.md, engine). Inherited by the test class of each host.</summary>
+/// <summary>What every host promises (docs/reference/actors.md). Inherited by the test class of each host.</summary>
 /// <remarks>Each test starts on the host's loop with a host on an empty journal.</remarks>
 public abstract partial class HostContract
 {

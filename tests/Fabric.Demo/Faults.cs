@@ -39,7 +39,7 @@ internal sealed class Faults(Report report, CancellationToken cancellationToken)
         report.Expect(within.Lost == 0, $"{within.Title}: {within.Sent} packets, {within.Lost} lost");
         report.Line($"     recovered from its journal and ready {Report.Seconds(recovered)} after its start;"
             + $" then attached {added.Name} ({added.Address}) in {added.Took.TotalMilliseconds:0} ms");
-        // Not of the agent's doing and not for it to prevent: docs/architecture.md, Known limits.
+        // The userspace datapath loses tunnel packets whenever a port is added (docs/reference/datapaths.md).
         var tunnel = meanwhile.Stop();
         report.Line($"     {tunnel.Title} over the tunnel meanwhile: {tunnel.Sent} packets, {tunnel.Lost} lost"
             + (tunnel.Lost > 0 && !LabDatapath.Default.IsKernel ? ", as Open vSwitch's userspace datapath does when a port is added" : ""));

@@ -55,7 +55,7 @@ public interface IRecordEntity<TState> : IEntity<TState>
     IEvent Gap(TState state, DateTimeOffset from, DateTimeOffset to, string reason);
 }
 
-/// <summary>Whether a stream's appends gate its effects (docs/architecture.md, engine).</summary>
+/// <summary>Whether a stream's appends gate its effects (docs/reference/actors.md).</summary>
 public enum StreamKind
 {
     /// <summary>Write-ahead: an effect runs only after its event is persisted.</summary>

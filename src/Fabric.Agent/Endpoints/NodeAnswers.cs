@@ -24,7 +24,7 @@ public static class NodeAnswers
                 ? new BridgeAnswer(b.Bridge, b.DatapathType, Names.Of(b.Overlay), b.OverlayPort, b.Vni, b.MtuBytes, b.PipelineVersion)
                 : null,
             state.PodCidrs,
-            // The gateway has address 1 of the block (docs/architecture.md, node identity).
+            // The gateway has address 1 of the block (docs/reference/pod-network.md).
             [.. state.PodCidrs.Select(c => c.At(1))],
             new SwitchAnswer(status.SwitchConnected, status.SwitchVersion, status.SwitchInStep),
             journal,

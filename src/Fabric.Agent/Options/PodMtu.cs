@@ -15,7 +15,7 @@ public interface IEncapsulation
     int MaxPayloadBytes(int pathMtuBytes, ImmutableArray<IpAddress> vteps);
 }
 
-/// <summary>Calculates the pods' MTU from the MTU of a path in the underlay (docs/architecture.md, MTU). Nothing else subtracts an overhead.</summary>
+/// <summary>Calculates the pods' MTU from the MTU of a path in the underlay (docs/reference/pod-network.md). Nothing else subtracts an overhead.</summary>
 public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
 {
     /// <summary>RFC 8200, section 5.</summary>

@@ -135,7 +135,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
 
     /// <summary>
     /// Refuses to start beside another port with the same encapsulation and UDP port, and names it. That port would take packets away from ours, or
-    /// ours would not open ("File exists"; docs/architecture.md, overlay).
+    /// ours would not open ("File exists"; docs/reference/pod-network.md).
     /// </summary>
     private void ThrowOnTunnelConflict(OpenVSwitchView view)
     {

@@ -13,7 +13,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>
 /// Configures the gateway device, which connects the bridge to the host: its addresses, the routes to all pods, sysctls and nft rules
-/// (docs/architecture.md, node identity and gateway device).
+/// (docs/reference/pod-network.md).
 /// </summary>
 public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? changing)
     : IDisposable

@@ -110,7 +110,7 @@ public sealed class AddressCauses(NodeHistory history)
             : $"{address} is outside the cluster: no pod has such an address, and no node's tunnels end there";
     }
 
-    /// <summary>Describes the role of a block's reserved addresses: the first three and the last (docs/architecture.md, node identity).</summary>
+    /// <summary>Describes the role of a block's reserved addresses: the first three and the last (docs/reference/pod-network.md).</summary>
     private static string? ReservedRole(ImmutableArray<Cidr> blocks, IpAddress address)
     {
         foreach (var block in blocks.Where(b => b.Contains(address)))

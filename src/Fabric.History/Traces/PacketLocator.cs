@@ -58,7 +58,7 @@ public static class PacketLocator
     }
 
     /// <summary>
-    /// In a node's block, only the gateway device's two addresses belong to something other than pods (docs/architecture.md, node identity).
+    /// In a node's block, only the gateway device's two addresses belong to something other than pods (docs/reference/pod-network.md).
     /// </summary>
     private static bool IsFree(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n => n.State.PodCidrs.Any(
         c => c.Contains(address) && address != c.At(1) && address != c.At(2)));

@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 /// <summary>A cluster store in etcd 3.4 or later, accessed through its gRPC API.</summary>
 /// <remarks>
 /// <para>
-/// An append is one transaction that compares the head's mod revision and puts the head and one key for the whole commit (docs/architecture.md, Journals;
+/// An append is one transaction that compares the head's mod revision and puts the head and one key for the whole commit (docs/reference/actors.md;
 /// the keys are in docs/journal-format.md). Reads are linearizable. Two streaming requests carry a node's watches (<see cref="EtcdWatches"/>).
 /// </para>
 /// <para>
