@@ -20,6 +20,9 @@ public sealed class SliceWriter<TSlice, TEvent>(IEntityHost host, NodeFold fold,
     /// <summary>The slice including all confirmed writes. <see cref="NodeFold"/> may lag behind it briefly.</summary>
     public TSlice State { get; set; } = fold.State.Slice<TSlice>();
 
+    /// <summary>Whether <see cref="RepeatLimiter"/> delays the writes.</summary>
+    public bool IsSlowed => fold.Repeats.Looping.Contains(source);
+
     /// <summary>Writes a change, or as much of it as possible.</summary>
     /// <param name="changesFrom">Computes the events that turn <see cref="State"/> into the desired state.</param>
     /// <returns>Null if all events were written; else the error message.</returns>

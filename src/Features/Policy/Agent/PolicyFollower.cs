@@ -231,7 +231,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             }
             if (_admission.IsKnown)
                 await AwaitMembersAsync(cancellationToken);
-            if ((_next ??= _policies.Next()) is not { } step)
+            if ((_next ??= NextStep()) is not { } step)
                 continue;
             var before = _journal.State;
             var fault = await _journal.WriteAsync(
@@ -249,6 +249,11 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             _wake.Set();
         }
     }
+
+    /// <summary>While the stream is slowed, one change at a time would let the queue grow, and a new rule would wait behind it.</summary>
+    private ReceivedPolicies.Step? NextStep() => _policies.Queued > 1 && _journal.IsSlowed
+        ? _policies.All("several objects changed", _time.GetTimestamp())
+        : _policies.Next();
 
     /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)

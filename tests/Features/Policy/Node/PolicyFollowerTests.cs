@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Policy;
@@ -51,6 +52,26 @@ public sealed class PolicyFollowerTests
         await node.DeleteAsync(NetworkPolicyObject.Resource, "default", "db");
         await node.UntilAsync(s => s.IsEmpty);
         Assert.Equal("NetworkPolicy default/db was deleted", node.Changes[^1].Because);
+    });
+
+    [Fact]
+    public void A_new_policy_does_not_wait_behind_the_changes_of_a_slowed_stream() => PolicyNode.Run(async node =>
+    {
+        node.PutPod("db-0", "app: db");
+        node.PutPolicy("db", Web);
+        await node.SettleAsync();
+        for (var round = 0; round < RepeatLimiter.MaxRepeats; round++)
+        {
+            foreach (var pod in (int[])[0, 1])
+                node.PutPod($"web-{pod}", round % 2 == 0 ? "app: web" : "app: other", $"10.244.2.{3 + pod}", "node-b");
+            await node.PassAsync(TimeSpan.FromMilliseconds(2));
+        }
+        Assert.Single(node.Fold.Repeats.Looping);
+
+        node.PutPolicy("late", Web);
+        await node.SettleAsync();
+
+        Assert.Contains(node.State.Rules.Values, rule => rule.Policy.Name == "late");
     });
 
     [Fact]

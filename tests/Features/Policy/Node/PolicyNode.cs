@@ -105,7 +105,9 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
     }
 
     /// <summary>Until nothing is left to do, with the API as it is now.</summary>
-    public Task SettleAsync() => Task.Delay(TimeSpan.FromSeconds(5), time);
+    public Task SettleAsync() => PassAsync(TimeSpan.FromSeconds(5));
+
+    public Task PassAsync(TimeSpan duration) => Task.Delay(duration, time);
 
     public void Apply(string manifest) => Api.Api.State.LoadText(manifest);
 

@@ -20,6 +20,9 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     /// <summary>The number of changes received.</summary>
     public long Count { get; private set; }
 
+    /// <summary>The number of changes that are not applied yet.</summary>
+    public int Queued => _changes.Count;
+
     /// <inheritdoc cref="NodePolicies.Followed"/>
     public ImmutableSortedSet<PeerSelector> Followed => _first.Followed;
 
