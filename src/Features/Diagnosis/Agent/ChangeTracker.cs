@@ -12,6 +12,9 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
 {
     private const string Pod = "Pod", Namespace = "Namespace", Service = "Service", OwnAnnotations = "fabric.cni.dev/";
 
+    /// <summary>An older object was not created just now, but listed. This allows for the API server's clock and for a watch that reconnects.</summary>
+    private static readonly TimeSpan s_maxCreationAge = TimeSpan.FromMinutes(1);
+
     /// <summary>Creation times have whole seconds.</summary>
     private readonly DateTimeOffset _started = time.GetUtcNow().AddSeconds(-1);
 
@@ -23,7 +26,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
         var isKnown = _known.TryGetValue((kind, key), out var before);
         _known[(kind, key)] = (fields, metadata.Writers);
         var manager = metadata.Writers?.WriterSince(before.Writers);
-        if (!isKnown && kind != Pod && metadata.CreationTimestamp >= _started)
+        if (!isKnown && kind != Pod && metadata.CreationTimestamp >= _started && !IsListedService(kind, metadata))
             Report(kind, key, ObjectChange.Created, [], manager);
         else if (isKnown && !fields.AsSpan().SequenceEqual(before.Fields) && FieldDiff.Between(before.Fields, fields) is { IsEmpty: false } changes)
             Report(kind, key, ObjectChange.Changed, changes, manager);
@@ -34,6 +37,13 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
         // The node's own journal has the lifetimes of pods.
         if (_known.Remove((kind, key)) && kind != Pod)
             Report(kind, key, ObjectChange.Deleted, [], null);
+    }
+
+    /// <summary>Call it when a kind is no longer watched. Otherwise the edits made meanwhile would later be reported with a wrong time.</summary>
+    public void Forget(string kind)
+    {
+        foreach (var key in _known.Keys.Where(key => key.Kind == kind).ToList())
+            _known.Remove(key);
     }
 
     /// <summary>Other annotations may hold anything, so they are never recorded.</summary>
@@ -55,6 +65,9 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
         writer.Flush();
         return buffer.WrittenSpan.ToArray();
     }
+
+    /// <summary>A node may begin to watch Services long after its start.</summary>
+    private bool IsListedService(string kind, ObjectMeta metadata) => kind == Service && time.GetUtcNow() - metadata.CreationTimestamp > s_maxCreationAge;
 
     private void Report(string kind, ObjectKey key, string action, ImmutableArray<FieldChange> fields, string? manager)
     {

@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Kubernetes;
@@ -28,8 +29,10 @@ public sealed class DiagnosisAgentFeature : AgentFeature
             .AddPart(s => s.Make<PathMonitor>(new PathProbe(s.GetRequiredService<EchoProbes>().ProbeAsync, s.GetRequiredService<TimeProvider>())))
             .AddSingleton<ITrafficListener>(s => s.GetRequiredService<PathMonitor>())
             .AddPart<ListenerScanner>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<ListenerScanner>());
-        if (options.Kubernetes is not null)
-            services.AddSingleton(NewChangeTracker).AddSingleton<IPolicyObjectListener>(s => s.GetRequiredService<ChangeTracker>()).AddPart<ServiceWatcher>();
+        if (options.Kubernetes is null)
+            return;
+        services.AddSingleton(NewChangeTracker).AddSingleton<IPolicyObjectListener>(s => s.GetRequiredService<ChangeTracker>())
+            .AddPart(s => s.Make<ServiceWatcher>(JoinProgress.Of(s.GetRequiredService<ClusterLink>(), s.GetRequiredService<Reconciler>())));
     }
 
     private static ChangeTracker NewChangeTracker(IServiceProvider s)

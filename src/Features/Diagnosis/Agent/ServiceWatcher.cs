@@ -10,15 +10,11 @@ using Fabric.Kubernetes;
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Records all Services and EndpointSlices while this node is one of the <see cref="ServiceRecorders"/>. Lives on the event loop.</summary>
-internal sealed class ServiceWatcher(
-    IKubernetesApi api, Func<NodeState> state, EvidenceRecorder recorder, ChangeTracker changes, TimeProvider time, AgentLog log, Func<double> jitter)
-        : IAgentPart
+internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, JoinProgress join, EvidenceRecorder recorder, ChangeTracker changes,
+    TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
 {
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ObjectsPerEvent = 200;
-
-    /// <summary>A node without peers may not know the cluster yet, and waits for this many checks.</summary>
-    private const int ChecksAlone = 5;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1), s_recordingInterval = TimeSpan.FromMinutes(1);
 
@@ -27,22 +23,32 @@ internal sealed class ServiceWatcher(
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        for (var checks = 0L; ; checks++)
+        await WaitUntilJoinedAsync(cancellationToken);
+        while (true)
         {
-            var peers = state().Tunnels.Count;
-            await Task.Delay(s_interval, time, cancellationToken);
-            if (peers != state().Tunnels.Count || peers == 0 && checks < ChecksAlone)
-                continue;
             if (IsRecorder)
             {
                 await RecordAsync(cancellationToken);
+                changes.Forget(ServiceObject.Resource.Kind);
             }
             else if (recorder.HasServices)
             {
                 recorder.ServiceChanges = recorded => recorded.HasServices ? [EvidenceRecorded.Empty with { HasServices = false }] : [];
                 recorder.Schedule();
             }
+            await Task.Delay(s_interval, time, cancellationToken);
         }
+    }
+
+    /// <summary>Without the mesh, every new node would take itself for a recorder. And listing all Services must not delay the flows to its peers.</summary>
+    private async Task WaitUntilJoinedAsync(CancellationToken cancellationToken)
+    {
+        // A recorder that restarts has its peers in the journal, and goes on without the cluster store.
+        while (!join.HasMesh() && !recorder.HasServices)
+            await Task.Delay(s_interval, time, cancellationToken);
+        var ordering = state().Ordering;
+        while (join.IsProgramming(ordering))
+            await Task.Delay(s_interval, time, cancellationToken);
     }
 
     private Task RecordAsync(CancellationToken cancellationToken)

@@ -12,9 +12,10 @@ public sealed class ChangeTrackerTests
     private const string Helm = """{"manager": "helm", "time": "2026-05-04T02:00:00Z", "fieldsV1": {"manager": {}}}""";
 
     private readonly List<ObjectChange> _changes = [];
+    private readonly FakeTimeProvider _time = new();
     private readonly ChangeTracker _tracker;
 
-    public ChangeTrackerTests() => _tracker = new ChangeTracker(_changes.Add, _ => true, new FakeTimeProvider());
+    public ChangeTrackerTests() => _tracker = new ChangeTracker(_changes.Add, _ => true, _time);
 
     [Theory]
     [InlineData("""{"a": {"b": 1, "c": 2}}""", """{"a": {"c": 2, "b": 3}}""", "spec.a.b: 1 → 3")]
@@ -49,6 +50,18 @@ public sealed class ChangeTrackerTests
         Receive("{}", """ "annotations": {"password": "secret"}, """);
 
         Assert.Empty(_changes);
+    }
+
+    [Fact]
+    public void A_Service_that_is_listed_after_a_pause_is_neither_new_nor_changed()
+    {
+        var created = $"\"creationTimestamp\": \"{_time.GetUtcNow():s}Z\",";
+        Receive("""{"a": 1}""", created);
+        _tracker.Forget("Service");
+        _time.Advance(TimeSpan.FromHours(1));
+        Receive("""{"a": 2}""", created);
+
+        Assert.Equal(ObjectChange.Created, Assert.Single(_changes).Action);
     }
 
     private void Receive(string spec, string metadata = "")
