@@ -22,9 +22,12 @@ internal static class HostPortFindings
         var records = await source.AskAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
         var own = source.Nodes.FirstOrDefault(known => known.Name == route.Client.Node);
         var (first, last) = (silent.Failures[0].Time, silent.Failures[^1].Time);
+        var addressed = route.ClientAttempts.Where(a => a.Node != node).Select(a => (a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)).ToHashSet();
         return Attempt.In(records, source.Range)
             .Where(a => a is { Outcome: null, Flow.Target.Pod: not null } && a.Flow.Target.Node == node && a.Protocol == route.Protocol
                 && (a.Flow.Source.Address == route.Source || own?.Has(a.Flow.Source.Address) == true))
+            // What left the client's node with the pod's address did not use the host port.
+            .Where(a => !addressed.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
             .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, same) => same.ToList())
             .FirstOrDefault(same => (same[0].Time - first).Duration() < Attempt.Skew && (same[^1].Time - last).Duration() < 4 * Attempt.Skew)?[^1];
     }

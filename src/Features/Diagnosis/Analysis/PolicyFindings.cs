@@ -76,8 +76,7 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
     }
 
     private PodInfo? LabelsOf(NodeName? node, string? pod) =>
-        node is { } name
-            && evidence.GetValueOrDefault(name)?.Labels.Where(known => $"{known.Namespace}/{known.Name}" == pod).MaxBy(known => known.Last) is { } found
+        node is { } name && evidence.GetValueOrDefault(name)?.FindPod(pod) is { } found
             ? new PodInfo(found.Namespace, found.Name, found.Labels, found.Addresses, [])
             : null;
 }

@@ -38,6 +38,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
 
     private static Remedy Combine(Step[] steps)
     {
+        if (steps is [{ Edit: { } edit } only])
+            return new Remedy($"{Wording.Sentence(only.Advice).TrimEnd('.')}:", edit);
         var advice = steps.Where(step => step.Manifest is null).Select(step => Wording.Sentence(step.Advice)).ToList();
         var manifests = steps.Select(step => step.Manifest).OfType<string>().ToList();
         var both = steps.Length > 1 ? "The policies of both ends deny it. " : "";
@@ -69,6 +71,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         // A pod must never be allowed by its address.
         if (pod is null || peer is null && isPeerAPod)
             return new Step(verdict.Remedy ?? "");
+        if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)
+            return new Step(exception, Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {Wording.Quote(verdict.Rule.Policy.Name)}");
         return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, PodNames.WorkloadOf($"{peerEnd}")));
     }
 
@@ -101,5 +105,6 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
 
     /// <summary>What allows the connection at one of its ends.</summary>
     /// <param name="Advice">Applies if there is no manifest.</param>
-    private sealed record Step(string Advice, string? Manifest = null);
+    /// <param name="Edit">The command that opens the policy which the advice is about.</param>
+    private sealed record Step(string Advice, string? Manifest = null, string? Edit = null);
 }

@@ -7,12 +7,14 @@ namespace Fabric.Diagnosis;
 /// <summary>Finds addresses that outlived their pods: in a client's cache, or in an EndpointSlice.</summary>
 internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, DateTimeOffset end)
 {
-    /// <summary>When a client gave up an address: it reached another one that it had not used meanwhile, or it stopped trying.</summary>
+    /// <summary>When a client gave up an address: it reached a new one that may be of the same workload, or it stopped trying.</summary>
     /// <returns>The largest time if it still tries.</returns>
     public static DateTimeOffset AbandonedAt(Route route, IReadOnlyList<Attempt> failures, DateTimeOffset end)
     {
         var (first, last) = (failures[0], failures[^1]);
+        var former = route.Legs.Find(leg => leg.Address == last.Flow.Target.Address)?.Target.Pod;
         var switched = route.ClientAttempts.Where(a => a.IsSuccess && a.Time > first.Time && (a.Protocol, a.Flow.Port) == (last.Protocol, last.Flow.Port))
+            .Where(a => former is null || a.Flow.Target.Pod is null || PodNames.WorkloadOf($"{a.Flow.Target}") == PodNames.WorkloadOf(former))
             .GroupBy(a => a.Flow.Target.Address, a => a.Time).Select(times => times.Min()).Where(time => time > last.Time);
         return switched.Append(end - last.Time > OutcomeFindings.MaxPause ? last.Time : DateTimeOffset.MaxValue).Min();
     }
@@ -54,8 +56,7 @@ internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvi
     private void AddReused(Route route, Leg leg, ServiceTimeline timeline)
     {
         var (service, pod) = (timeline.Versions[^1].Service, leg.Target);
-        var labels = evidence.GetValueOrDefault(pod.Node!.Value)?.Labels.Where(known => $"{known.Namespace}/{known.Name}" == pod.Pod)
-            .MaxBy(known => known.Last)?.Labels;
+        var labels = evidence.GetValueOrDefault(pod.Node!.Value)?.FindPod(pod.Pod)?.Labels;
         var isOlderThanPod = timeline.Endpoints.Any(e => e.Address == leg.Address && e.Period.From < pod.Period.From && e.Period.Overlaps(pod.Period));
         if (!isOlderThanPod || service.Selector is not { } selector || labels is null
             || pod.Namespace == service.Namespace && Workloads.Parse(selector).All(labels.Contains))

@@ -77,6 +77,20 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 
     private static Period PeriodOf(Incident incident) => new(incident.From ?? DateTimeOffset.MinValue, incident.To ?? DateTimeOffset.MaxValue);
 
+    /// <summary>Joins incidents that overlap, because the client saw one outage. They are ordered by their ends, the latest first.</summary>
+    private static List<Incident> Outages(List<Incident> incidents)
+    {
+        var outages = new List<Incident>();
+        foreach (var incident in incidents)
+        {
+            if (outages is not [.., var later] || PeriodOf(incident).To < PeriodOf(later).From)
+                outages.Add(incident);
+            else if (PeriodOf(incident).From < PeriodOf(later).From)
+                outages[^1] = later with { From = incident.From };
+        }
+        return outages;
+    }
+
     private (DiagnosisStatus, string) Gone(List<Incident> incidents)
     {
         if (plan.Connection.Source.Ends.Where(client => !client.Period.IsOpen).Max(client => (DateTimeOffset?)client.Period.To) is not { } end)
@@ -107,11 +121,11 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         if (plan.Routes.Count == 0)
             return (DiagnosisStatus.Fails, $"{From} can't reach {To}: they have no addresses of the same IP family.");
-        var earlier = incidents switch
+        var earlier = Outages(incidents) switch
         {
             [] => "",
             [var only] => $" It failed {only.When}.",
-            [var last, ..] => $" It failed {incidents.Count} times, last {last.When}.",
+            [var last, ..] all => $" It failed {all.Count} times, last {last.When}.",
         };
         var legs = _lasting.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen).ToList();
         var unknown = !missing.IsEmpty ? $"the evidence of {Wording.List(missing.Select(node => node.Node.Value))} is missing"

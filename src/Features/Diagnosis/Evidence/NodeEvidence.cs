@@ -27,7 +27,11 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 /// <param name="Labels">The pods with their latest labels.</param>
 /// <param name="Gaps">A sentence for each part that is missing.</param>
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, ImmutableArray<RecordedPod> Labels, ImmutableArray<NodeFault> Faults,
-    ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps);
+    ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
+{
+    /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
+    public RecordedPod? FindPod(string? key) => Labels.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
+}
 
 /// <param name="Gaps">A sentence for each part that is missing.</param>
 public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows, ImmutableArray<string> Gaps)

@@ -18,7 +18,7 @@ internal sealed class NameResolver(EvidenceSource source)
     /// <exception cref="UnknownNameException">Nothing had the name.</exception>
     /// <exception cref="CommandException">It can't be a source.</exception>
     public async Task<Party> SourceAsync(EndName name) => name.Address is { } address ? await AddressAsync(address)
-        : await PodsAsync(name, asksApi: true) ?? await WorkloadAsync(name) ?? throw (name.Kind is EndKind.Service or EndKind.Domain
+        : await PodOrWorkloadAsync(name) ?? throw (name.Kind is EndKind.Service or EndKind.Domain
             ? new CommandException(ExitCode.Usage, $"{name} can only be the destination: name a pod, a workload or an address as the source")
             : await UnknownAsync(name));
 
@@ -27,9 +27,7 @@ internal sealed class NameResolver(EvidenceSource source)
     {
         if (name.Address is { } address)
             return await ServiceAtAsync(address, port) ?? await AddressAsync(address);
-        var found = name.Kind == EndKind.Domain ? await DomainAsync(name.Name, name.Namespace, clients)
-            : await PodsAsync(name, asksApi: false) ?? await ServiceAsync(name) ?? await WorkloadAsync(name) ?? await PodsAsync(name, asksApi: true)
-            ?? throw await UnknownAsync(name);
+        var found = name.Kind == EndKind.Domain ? await DomainAsync(name.Name, name.Namespace, clients) : await ObjectAsync(name);
         for (var depth = 0; depth < MaxAliases && found.Service?.Versions[^1].Service.ExternalName is { } alias; depth++)
             found = await DomainAsync(alias.TrimEnd('.'), name.Namespace, clients) with { Name = $"{found.Name} ({alias})" };
         return found;
@@ -69,6 +67,23 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private static Party? AsParty(ServiceTimeline? timeline) =>
         timeline is { Versions: [.., var last] } ? new Party($"Service {last.Service.Key}", []) { Service = timeline } : null;
+
+    private async Task<Party?> PodOrWorkloadAsync(EndName name) => await IsNoCurrentPodAsync(name)
+        ? await WorkloadAsync(name) ?? await PodsAsync(name, asksApi: true)
+        : await PodsAsync(name, asksApi: true) ?? await WorkloadAsync(name);
+
+    /// <summary>A pod, or else a Service, or else a workload.</summary>
+    private async Task<Party> ObjectAsync(EndName name)
+    {
+        if (await IsNoCurrentPodAsync(name) && (await ServiceAsync(name) ?? await WorkloadAsync(name)) is { } other)
+            return other;
+        return await PodsAsync(name, asksApi: false) ?? await ServiceAsync(name) ?? await WorkloadAsync(name) ?? await PodsAsync(name, asksApi: true)
+            ?? throw await UnknownAsync(name);
+    }
+
+    /// <summary>In a large cluster, a name's other meanings come before a deleted pod, which takes a request to every node.</summary>
+    private async Task<bool> IsNoCurrentPodAsync(EndName name) => IsLarge && name.Kind == EndKind.Any
+        && await source.CurrentPodsAsync(name.Namespace) is { IsEmpty: false } pods && pods.All(pod => pod.Pod != $"{name.Namespace}/{name.Name}");
 
     private async Task<Party?> PodsAsync(EndName name, bool asksApi)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
@@ -16,6 +17,7 @@ internal sealed class AgentEvidence(AgentClient agent, MembersAnswer members,
     /// <summary>For a resolver, and for a node that the cluster already lists as unreachable.</summary>
     private static readonly TimeSpan s_shortTimeout = TimeSpan.FromSeconds(2);
 
+    private readonly ConcurrentDictionary<string, Task<ImmutableArray<ConnectionEnd>>> _currentPods = [];
     private readonly Lazy<DirectoryInfo> _fetched = new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
     private readonly Dictionary<NodeName, MemberEntry> _members = members.Members.OrderBy(m => m.IsFormer).DistinctBy(m => m.Node).ToDictionary(m => m.Node);
 
@@ -29,18 +31,7 @@ internal sealed class AgentEvidence(AgentClient agent, MembersAnswer members,
         return new AgentEvidence(agent, members, known, range, cancellationToken);
     }
 
-    public override async Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns)
-    {
-        try
-        {
-            var path = $"{EvidenceRoutes.CurrentPodsPath}?namespace={Uri.EscapeDataString(ns)}";
-            return (await agent.GetAsync(path, EvidenceAnswerJson.Default.PodList, Cancellation)).Answer.Pods;
-        }
-        catch (CommandException)
-        {
-            return [];
-        }
-    }
+    public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) => _currentPods.GetOrAdd(ns, ListPodsAsync);
 
     public override async Task<IpAddress[]> LookUpAsync(string name)
     {
@@ -91,6 +82,19 @@ internal sealed class AgentEvidence(AgentClient agent, MembersAnswer members,
         .. members.Members.Where(m => !m.IsFormer).Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs))
             .Append(new KnownNode(members.Node, [], [])).DistinctBy(node => node.Name).OrderBy(node => node.Name != members.Node),
     ];
+
+    private async Task<ImmutableArray<ConnectionEnd>> ListPodsAsync(string ns)
+    {
+        try
+        {
+            var path = $"{EvidenceRoutes.CurrentPodsPath}?namespace={Uri.EscapeDataString(ns)}";
+            return (await agent.GetAsync(path, EvidenceAnswerJson.Default.PodList, Cancellation)).Answer.Pods;
+        }
+        catch (CommandException)
+        {
+            return [];
+        }
+    }
 
     private string PathOn(NodeName node, string path) => node == Home ? path : AgentClient.On(node, path);
 }

@@ -36,6 +36,14 @@ public static class PolicyRemedy
             : $"give pod {peer!.Namespace}/{peer.Name} a label that a rule can select it by";
     }
 
+    /// <summary>For a cluster-wide rule that denies a pod. An exception concerns all subjects of that policy, so its administrator must decide.</summary>
+    /// <returns>Null for other denials, or if the peer has no lasting label.</returns>
+    public static string? ForDenyRule(PolicyVerdict verdict, PodInfo? peer) =>
+        verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
+            ? $"before {verdict.Rule}, put a rule that accepts only {verdict.Connection.Service} {PeerField(verdict)} pods {labels} in namespace "
+                + $"{peer.Namespace}. It will apply to all pods that the policy selects"
+            : null;
+
     /// <summary>The <c>spec</c> of a further NetworkPolicy that allows the connection, as lines of YAML.</summary>
     /// <param name="pod">The pod whose policies deny it.</param>
     /// <param name="peer">Null if the other end is no pod.</param>

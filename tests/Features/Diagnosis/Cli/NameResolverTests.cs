@@ -24,6 +24,18 @@ public sealed class NameResolverTests
         Assert.Equal((pod, asked), (Assert.Single(found.Ends), cluster.Asked.Distinct().Count()));
     }
 
+    [Fact]
+    public async Task A_name_without_a_kind_does_not_search_a_large_cluster()
+    {
+        var pod = new ConnectionEnd(new NodeName("n7"), "shop/db-0", [IpAddress.Parse("10.244.7.3")], Period.Always);
+        var cluster = new OnePodCluster(1000, pod);
+        var (names, name) = (new NameResolver(cluster), EndName.Parse("db", "shop"));
+
+        Assert.Equal(pod, Assert.Single((await names.SourceAsync(name)).Ends));
+        Assert.Equal("Service shop/db", (await names.TargetAsync(name, null, [])).Name);
+        Assert.Equal(["n0", "n7"], cluster.Asked.Select(node => node.Value).Distinct().Order());
+    }
+
     private sealed class OnePodCluster(int size, ConnectionEnd pod) : EvidenceSource(
         [.. Enumerable.Range(0, size).Select(i => new KnownNode(new NodeName($"n{i}"), [], []))],
         new EvidenceQuery(s_since, null), s_since.AddHours(1), default)
@@ -38,7 +50,10 @@ public sealed class NameResolverTests
         protected override Task<T> ReadAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
         {
             Asked.Add(node);
-            return Task.FromResult((T)(object)new PodList(node == pod.Node ? [pod] : []));
+            object answer = route.Path == EvidenceRoutes.Service.Path
+                ? new ServiceTimeline(s_since, [new ServiceVersion(Period.Always, new ServiceRecord("shop", "db", [], []))], [], [], [])
+                : new PodList(node == pod.Node ? [pod] : []);
+            return Task.FromResult((T)answer);
         }
 
         protected override Task<string> FindJournalAsync(NodeName node) => throw new NotSupportedException();

@@ -168,6 +168,10 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
         Assert.Equal(("fails, noPod 02:01- 6", "fails, noPod 02:01- 6"), (await DiagnoseAsync(), await DiagnoseAsync("deploy/web")));
         Assert.Contains($"still uses {_flow.Target.Address}, the former address of shop/db-0", (await AskAsync("deploy/web", "sts/db")).Stdout, StringComparison.Ordinal);
 
+        _flow = _flow with { Target = Flows.Pod("cache-0", $"{_b.PodCidr.At(99)}", _b.Name) };
+        Attempt(TimeSpan.FromSeconds(10), TrafficOutcome.Established, _a);
+        Assert.Equal("fails, noPod 02:01- 6", await DiagnoseAsync());
+
         _flow = _flow with { Target = successor };
         Attempt(TrafficOutcome.Established, _a, _b);
 
@@ -237,6 +241,31 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
             writer.Write([Flows.Record(denied, 3, _b.Name, _clock.Now.AddSeconds(isSimultaneous ? 0 : -50))], [], _clock.Now.AddSeconds(5));
 
         Assert.Equal($"fails, {cause} 02:01- 3", await DiagnoseAsync("deploy/web", $"{_b.Vtep}:8126"));
+    }
+
+    [Fact]
+    public async Task A_denied_connection_to_a_pod_is_not_blamed_for_a_silent_port_of_its_node()
+    {
+        var direct = _flow;
+        Attempt(TrafficOutcome.Unanswered, _a);
+        _flow = _flow with { Target = new TrafficEnd(_b.Vtep, TrafficEndKind.Node, _b.Name), Port = 8126 };
+        Attempt(TimeSpan.Zero, TrafficOutcome.Unanswered, _a);
+        using (var writer = OpenRecords(_b))
+            writer.Write([Flows.Record(direct with { Ingress = Flows.Denial }, 3, _b.Name, _clock.Now)], [], _clock.Now.AddSeconds(5));
+
+        Assert.Equal("fails, noAnswer 02:01- 3", await DiagnoseAsync("deploy/web", $"{_b.Vtep}:8126"));
+    }
+
+    [Fact]
+    public async Task Causes_without_a_success_between_them_are_one_outage()
+    {
+        foreach (var outcome in new[] { TrafficOutcome.Refused, TrafficOutcome.Unanswered, TrafficOutcome.Established })
+            Attempt(outcome, _a, _b);
+        Assert.Matches(@"It failed from .*02:01:\d\d to .*02:03:\d\d\.\n", (await AskAsync("deploy/web", "sts/db")).Stdout);
+
+        Attempt(TrafficOutcome.Refused, _a, _b);
+        Attempt(TrafficOutcome.Established, _a, _b);
+        Assert.Contains("It failed 2 times", (await AskAsync("deploy/web", "sts/db")).Stdout, StringComparison.Ordinal);
     }
 
     [Fact]

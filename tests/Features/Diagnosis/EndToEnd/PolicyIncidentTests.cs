@@ -125,6 +125,39 @@ public sealed class PolicyIncidentTests(IncidentLab lab, ITestOutputHelper outpu
         why.PasteRemedy();
     });
 
+    [SkippableFact]
+    public Task A_policy_denies_the_pod_behind_a_host_port() => PlayAsync(async (scene, why) =>
+    {
+        await scene.AddPodAsync("collector", "collector", scene.Far, hasHostPort: true);
+        var hostPort = new IPEndPoint(scene.AddressOf(scene.Far), scene.HostPort);
+        scene.Question = ["deploy/web", $"{hostPort}"];
+        scene.Call(hostPort.Address, hostPort.Port);
+        await why.WorksAsync();
+        scene.PutPolicy("lock", "collector");
+        await why.FailsAsync("fails", "policy", $"a host port of {scene.Ns}/collector");
+        await scene.Lab.Api.DeleteAsync(NetworkPolicyObject.Resource, scene.Ns, "lock", null, default);
+    });
+
+    [SkippableFact]
+    public Task A_cluster_wide_rule_denies_the_client() => PlayAsync(async (scene, why) =>
+    {
+        await why.WorksAsync();
+        Put("Deny");
+        await why.FailsAsync("fails", "policy", $"from pods app=web in namespace {scene.Ns}", $"kubectl edit clusternetworkpolicy {scene.Ns}");
+        Put("Accept");
+
+        void Put(string action) => scene.Lab.Server.Apply($$"""
+            apiVersion: policy.networking.k8s.io/v1alpha2
+            kind: ClusterNetworkPolicy
+            metadata: {name: {{scene.Ns}} }
+            spec:
+              tier: Admin
+              priority: 10
+              subject: {pods: {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{scene.Ns}} } }, podSelector: {matchLabels: {app: db} } } }
+              ingress: [{action: {{action}}, from: [{namespaces: {} }]}]
+            """);
+    });
+
     /// <remarks>Modelled on kubernetes/website#38267.</remarks>
     [SkippableFact]
     public Task An_egress_policy_blocks_DNS() => PlayAsync(async (scene, why) =>

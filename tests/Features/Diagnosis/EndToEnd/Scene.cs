@@ -31,6 +31,8 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
 
     public int NodePort => 31000 + _number;
 
+    public int HostPort => 7000 + _number;
+
     public IPAddress ClusterIp => IPAddress.Parse(isV6 ? $"fd00:10:96::{0x100 + _number:x}" : $"10.96.1.{_number}");
 
     /// <summary>The arguments of <c>fabric why</c>.</summary>
@@ -109,11 +111,12 @@ internal sealed class Scene(IncidentLab lab, int near, bool isV6) : IAsyncDispos
     public void PutPolicy(string name, string app, string rules = "policyTypes: [Ingress]") =>
         Put("networking.k8s.io/v1", "NetworkPolicy", name, $$"""spec: {podSelector: {matchLabels: {app: {{app}} } }, {{rules}} }""");
 
-    public async Task AddPodAsync(string name, string app, EndToEndNode node)
+    public async Task AddPodAsync(string name, string app, EndToEndNode node, bool hasHostPort = false)
     {
         Put("v1", "Pod", $"{name}, labels: {{app: {app}}}",
             $$"""spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none}]}""");
-        var pod = _pods[name] = node.NewPod(ipv6: true);
+        var mappings = $$"""{"runtimeConfig": {"portMappings": [{"hostPort": {{HostPort}}, "containerPort": {{TargetPort}} }]} }""";
+        var pod = _pods[name] = node.NewPod(ipv6: true, hasHostPort ? mappings : "{}");
         pod.CniArgs = $"K8S_POD_NAMESPACE={Ns};K8S_POD_NAME={name};K8S_POD_UID={(await lab.Api.GetAsync(PodObject.Resource, Ns, name, default)).Metadata.Uid}";
         await pod.AddAsync();
         await PatchPodAsync(name, "status",

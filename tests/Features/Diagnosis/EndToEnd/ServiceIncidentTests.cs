@@ -140,6 +140,17 @@ public sealed class ServiceIncidentTests(IncidentLab lab, ITestOutputHelper outp
     });
 
     [SkippableFact]
+    public Task A_pod_calls_its_own_Service_before_it_is_ready() => PlayAsync(async (scene, why) =>
+    {
+        scene.Question = ["sts/db", "svc/db"];
+        scene.TryAsync = () => Scene.ReachesAsync(scene["db-0"].Namespace, scene.ClusterIp, Scene.Port);
+        await why.WorksAsync();
+        scene.PutEndpoints(isReady: false);
+        await why.FailsAsync("fails", "noEndpoint");
+        scene.PutEndpoints();
+    });
+
+    [SkippableFact]
     public Task A_UDP_server_stops() => PlayAsync(async (scene, why) =>
     {
         scene.Question = ["deploy/web", "sts/db"];
