@@ -17,4 +17,12 @@ public static class LiveTexts
             texts.UnionWith(entities.Select(entity => CauseSet.Of(entity).Id));
         return texts;
     }
+
+    /// <summary>The texts that an event refers to.</summary>
+    public static IEnumerable<long> Of(PersistenceId stream, IEvent e) => (e switch
+    {
+        FlowEvent.FlowsChanged changed => changed.Added.Concat(changed.Removed),
+        FlowEvent.HistoryGap gap => gap.Programmed,
+        _ => [],
+    }).Append(CauseSet.Of(stream).Id);
 }

@@ -1,5 +1,3 @@
-using Fabric.Messages;
-
 namespace Fabric.Actors;
 
 /// <summary>Changes the content of a journal's copy. The copy gets checksums of its own.</summary>
@@ -18,8 +16,6 @@ public interface IJournalRewriter
     EventEnvelope Event(EventEnvelope e);
 
     Snapshot Snapshot(Snapshot snapshot);
-
-    PersistenceId Stream(PersistenceId stream);
 }
 
 /// <summary>The part of a journal that is copied.</summary>

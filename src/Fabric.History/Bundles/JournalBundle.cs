@@ -206,15 +206,7 @@ public static class JournalBundle
             return new JournalRange(first - 1, last, null, null);
         var texts = LiveTexts.Of(state);
         await foreach (var e in history.EventsAsync(first, last, cancellationToken))
-        {
-            texts.Add(CauseSet.Of(e.Envelope.Stream).Id);
-            texts.UnionWith(e.Event switch
-            {
-                FlowEvent.FlowsChanged changed => changed.Added.Concat(changed.Removed),
-                FlowEvent.HistoryGap gap => gap.Programmed,
-                _ => [],
-            });
-        }
+            texts.UnionWith(LiveTexts.Of(e.Envelope.Stream, e.Event));
         return fromStart ? new JournalRange(0, last, null, texts) : new JournalRange(first - 1, last, NodeStateSnapshot.Of(state), texts);
     }
 

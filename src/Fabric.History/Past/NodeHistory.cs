@@ -182,7 +182,12 @@ public sealed partial class NodeHistory : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _journal.DisposeAsync();
 
-    private async IAsyncEnumerable<EventEnvelope> EnvelopesAsync(
+    /// <inheritdoc cref="SqliteNodeJournal.FindTextsAsync"/>
+    public ValueTask<List<StoredText>> FindTextsAsync(Func<long, long, bool> isWanted, CancellationToken cancellationToken) =>
+        _journal.FindTextsAsync(isWanted, cancellationToken);
+
+    /// <summary>Reads an inclusive range of orderings, without decoding the events.</summary>
+    public async IAsyncEnumerable<EventEnvelope> EnvelopesAsync(
         long from, long through, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var batch = new List<EventEnvelope>();

@@ -145,11 +145,15 @@ internal sealed partial class JournalReader : IDisposable
         return select.Bind(1, ordering).Scalar() is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null;
     }
 
-    public IEnumerable<(long Id, string Text, uint Crc32C, long LastOrdering)> Texts()
+    /// <param name="isWanted">Takes a text's id, and the position of the last append that carried it.</param>
+    public IEnumerable<StoredText> Texts(Func<long, long, bool> isWanted)
     {
         using var select = _connection.PrepareOnce("SELECT id, text, crc32c, last_ordering FROM text ORDER BY id");
         while (select.Step())
-            yield return (select.Int64(0), select.Text(1), (uint)select.Int64(2), select.Int64(3));
+        {
+            if (isWanted(select.Int64(0), select.Int64(3)) && select.Text(1) is var text)
+                yield return new StoredText(new(select.Int64(0), text), select.Int64(3), JournalWriter.TextChecksum(text) == (uint)select.Int64(2));
+        }
     }
 
     /// <summary>The snapshots of the whole journal's state in a range of positions. Damaged ones are skipped, because replay can rebuild them.</summary>

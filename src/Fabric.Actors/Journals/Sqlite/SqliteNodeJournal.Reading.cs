@@ -31,6 +31,10 @@ public sealed partial class SqliteNodeJournal
         }, cancellationToken);
     }
 
+    /// <inheritdoc cref="JournalReader.Texts"/>
+    public ValueTask<List<StoredText>> FindTextsAsync(Func<long, long, bool> isWanted, CancellationToken cancellationToken) =>
+        ReadNow(r => r.Texts(isWanted).ToList(), cancellationToken);
+
     /// <summary>Counts what the journal holds, in one pass over all events.</summary>
     public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => ReadNow(r => r.Summary(), cancellationToken);
 
@@ -53,9 +57,8 @@ public sealed partial class SqliteNodeJournal
     public ValueTask CopyAsync(string path, JournalRange range, IJournalRewriter? rewriter, CancellationToken cancellationToken)
     {
         using var rented = Rent();
-        using var copy = JournalFile.OpenCopy(Path.GetFullPath(path));
+        using var copy = new JournalBuilder(path);
         new JournalCopier(rented.Reader, copy, range, rewriter).Run(cancellationToken);
-        JournalFile.FinishCopy(copy);
         return ValueTask.CompletedTask;
     }
 
