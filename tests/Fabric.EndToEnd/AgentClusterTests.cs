@@ -84,7 +84,7 @@ public sealed class AgentClusterTests(AgentClusterLab lab) : IClassFixture<Agent
     {
         var answer = (await FabricTool.RunAsync(lab.Second, question)).MustEndWith(0);
         Assert.Contains(pod.ContainerId[..8], answer.Stdout, StringComparison.Ordinal);
-        Assert.Contains($"is node {lab.Third.Lab.Name}'s", answer.Stderr, StringComparison.Ordinal);
+        Assert.Contains($"was found on node {lab.Third.Lab.Name}", answer.Stderr, StringComparison.Ordinal);
     }
 
     private Task WaitForMembersAsync(int count) => LabWait.UntilAsync(async () =>

@@ -76,7 +76,12 @@ internal sealed class EventsCommand(CommonOptions common)
         }
         if (parsed.GetValue(common.AllNodes))
             return await AskAllAsync(query, parsed, output, now, cancellationToken);
-        using var agent = await ConnectAsync(query, parsed, cancellationToken);
+        using var home = common.Connect(parsed);
+        var node = await FindNodeAsync(home, query, cancellationToken);
+        if (node is { } other && !query.Follow && await TryReadArchiveAsync(home, other, query, parsed, output, now, cancellationToken))
+            return ExitCode.Ok;
+        using var remote = node is null ? null : new AgentClient(parsed.GetValue(common.AdminSocket)!, node);
+        var agent = remote ?? home;
         await using var answer = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         bool any;
@@ -104,17 +109,32 @@ internal sealed class EventsCommand(CommonOptions common)
         return ExitCode.Ok;
     }
 
-    /// <summary>This node's agent, or through it the one of the node that has the pod, container or request.</summary>
-    private async Task<AgentClient> ConnectAsync(EventQuery query, ParseResult parsed, CancellationToken cancellationToken)
+    /// <summary>The other node that has the pod, container or request; null if this one answers.</summary>
+    private static async Task<NodeName?> FindNodeAsync(AgentClient agent, EventQuery query, CancellationToken cancellationToken)
     {
-        var agent = common.Connect(parsed);
         var subject = query.Correlation is { } request ? Subject.Of(request)
             : (query.Pod ?? query.Container) is { } name ? Subject.Of(name)
             : null;
-        if (subject is null || await subject.FindNodeAsync(agent, cancellationToken) is not { } node)
-            return agent;
-        agent.Dispose();
-        return new AgentClient(parsed.GetValue(common.AdminSocket)!, node);
+        return subject is null ? null : await subject.FindNodeAsync(agent, cancellationToken);
+    }
+
+    private static HistoryRange RangeOf(EventQuery query) => new(query.Since?.Time, query.Until?.Time);
+
+    private static IAsyncEnumerable<EventEntry> EventsOf(RestoredNode restored, EventQuery query, CancellationToken cancellationToken)
+    {
+        FetchedJournals.ReportGaps(restored.Gaps, restored.Node);
+        return restored.Periods.ToAsyncEnumerable().SelectMany(period => JournalFile.ReadAsync(period.Journal, query, cancellationToken));
+    }
+
+    /// <returns>False if the node's agent is to be asked.</returns>
+    private async Task<bool> TryReadArchiveAsync(
+        AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
+        if (await history.RestoreAsync(node) is not { } restored)
+            return false;
+        await WriteAsync([EventsOf(restored, query, cancellationToken)], query, parsed, output, now, cancellationToken);
+        return true;
     }
 
     /// <summary>Merges what the agents of all nodes tell. One that does not answer is named, and the others' events are shown.</summary>
@@ -124,8 +144,13 @@ internal sealed class EventsCommand(CommonOptions common)
             throw new CommandException(ExitCode.Usage, "--follow follows the events of one node: leave out --all-nodes");
         using var agent = common.Connect(parsed, asksAll: true);
         var silent = new List<(NodeName Node, string Fault)>();
-        var nodes = await NodeQuery.NodesAsync(agent, cancellationToken);
-        await WriteAsync([.. nodes.Select(EventsOfAsync)], query, parsed, output, now, cancellationToken);
+        using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
+        var nodes = await history.ListNodesAsync();
+        var restored = await NodeQuery.ForEachAsync(nodes, history.RestoreAsync, cancellationToken);
+        FetchedJournals.ReportGaps(history.Gaps);
+        var events = nodes.Zip(restored, (node, own) =>
+            own is null ? EventsOfAsync(node) : EventsOf(own, query, cancellationToken).Select(entry => entry with { Node = node }));
+        await WriteAsync([.. events], query, parsed, output, now, cancellationToken);
         await output.FlushAsync(cancellationToken);
         foreach (var (node, fault) in silent)
             await NodeQuery.ShowSilenceAsync(common, parsed, node, fault, cancellationToken);

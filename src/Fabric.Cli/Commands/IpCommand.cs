@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
 using Fabric.CommandLine.Sources;
 using Fabric.History;
 using Fabric.Messages;
@@ -12,20 +13,26 @@ internal static class IpCommand
 {
     public static Command Make(CommonOptions common, Action<Command, string[]> example)
     {
-        var question = new PastQuestion(common);
-        var asked = new Argument<string>("address") { HelpName = "ADDRESS", Description = "An address of this node's pod CIDRs" };
-        var history = new Command("history", "Lists the pods that have had one of this node's addresses, when, and why each released it.") { asked };
+        var options = new HistoryOptions();
+        var question = new PastQuestion(common, options);
+        var asked = new Argument<string>("address") { HelpName = "ADDRESS", Description = "A pod's address" };
+        var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.") { asked };
         question.AddTo(history, hasMoment: false);
         history.SetAction(async (parsed, cancellationToken) =>
         {
             var address = Address(parsed.GetValue(asked)!);
+            if (await OfSeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } held)
+            {
+                await Answer.WriteAsync(common, parsed, held, () => DiagnosticsJson.Default.AddressHeld, WriteOfCluster);
+                return ExitCode.Ok;
+            }
             await question.AnswerAsync(parsed,
                 async (journal, moment) => new AddressHeld(
                     address, await new AddressHistory(journal).OfAsync(address, cancellationToken), PastAnswers.AsOf(journal, moment)),
                 () => DiagnosticsJson.Default.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(asked)!));
             return ExitCode.Ok;
         });
-        example(history, ["fabric ip history 10.244.1.3"]);
+        example(history, ["fabric ip history 10.244.1.3", "fabric ip history 10.244.1.3 --all-nodes"]);
         return new Command("ip", "Shows the history of an address.") { history };
     }
 
@@ -33,6 +40,43 @@ internal static class IpCommand
     public static IpAddress Address(string text) => IpAddress.TryParse(text, null, out var address)
         ? address
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IPv4 or IPv6 address");
+
+    /// <returns>Null if one node's journal is to answer.</returns>
+    private static async Task<AddressHeld?> OfSeveralNodesAsync(
+        CommonOptions common, HistoryOptions options, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
+    {
+        if (parsed.GetValue(options.Journals) is not [_, ..] && parsed.GetValue(common.Node) is null
+            && await OfArchiveAsync(parsed.GetValue(common.AdminSocket)!, address, cancellationToken) is { } archived)
+            return archived;
+        return parsed.GetValue(common.AllNodes) || options.NamedIn(parsed) is [_, _, ..]
+            ? await AddressQuestion.OfJournalsAsync(address, await options.FindAsync(parsed, AddressQuestion.Range.Since, cancellationToken), cancellationToken)
+            : null;
+    }
+
+    private static async Task<AddressHeld?> OfArchiveAsync(string socket, IpAddress address, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var agent = new AgentClient(socket);
+            using var history = await ClusterHistory.OpenAsync(agent, AddressQuestion.Range, cancellationToken);
+            var answer = await AddressQuestion.OfClusterAsync(address, agent, history, cancellationToken);
+            FetchedJournals.ReportGaps(history.Gaps);
+            return answer;
+        }
+        catch (CommandException)
+        {
+            // This node's journal can be read without its agent.
+            return null;
+        }
+    }
+
+    private static void WriteOfCluster(AddressHeld held, TextWriter output)
+    {
+        if (held.Holders.IsEmpty)
+            output.Write($"no pod got or released {held.Address} as far as the journals reach; fabric explain ip {held.Address} says what it is\n");
+        else
+            new CauseView(output, DateTimeOffset.UtcNow).Write(held);
+    }
 
     private static void Write(AddressHeld a, TextWriter output, DateTimeOffset now)
     {

@@ -50,12 +50,13 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
 
     public void Write(AddressHeld a)
     {
-        var table = new Table("FROM", "TO", "POD", "OWNER", "POOL", "RELEASED BECAUSE");
+        var hasNodes = a.Holders.Any(h => h.Node is not null);
+        var table = new Table(["FROM", "TO", "POD", .. hasNodes ? ["NODE"] : Array.Empty<string>(), "OWNER", "POOL", "RELEASED BECAUSE"]);
         foreach (var h in a.Holders)
         {
-            table.Add(h.From is null ? "before the horizon" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),
-                h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, Words.ShortIds(h.Attachment.ToString()), h.Pool.Key,
-                h.Why is { } why ? Words.ShortIds(why) : null);
+            table.Add([h.From is null ? "before the horizon" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),
+                h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{h.Node}"] : Array.Empty<string>(),
+                Words.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Words.ShortIds(why) : null]);
         }
         table.Write(output);
         foreach (var early in a.Holders.Where(h => h.EndedRest))

@@ -44,13 +44,13 @@ public sealed class HistoryOptions
     /// <inheritdoc cref="FindAsync(ParseResult, CancellationToken, Subject[])"/>
     public async Task<string[]> FindAsync(ParseResult parsed, DateTimeOffset? since, CancellationToken cancellationToken, params Subject[] about)
     {
+        var range = new HistoryRange(since, Bound(parsed.GetValue(At), At.Name, DateTimeOffset.UtcNow)?.Time);
         if (FetchedJournals.AreIn(parsed))
         {
             if (parsed.GetValue(Journals) is { Length: > 0 })
                 throw new CommandException(ExitCode.Usage, "--journal names the journals to read: leave out --node and --all-nodes");
             using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
-            if (await FetchedJournals.NodesAsync(parsed, agent, cancellationToken) is { } nodes)
-                return await FetchedJournals.FetchAsync(agent, nodes, since, cancellationToken);
+            return await FetchedJournals.FetchAsync(agent, FetchedJournals.NodesIn(parsed), range, cancellationToken);
         }
         var named = NamedIn(parsed);
         if (named is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
@@ -59,20 +59,21 @@ public sealed class HistoryOptions
         // The variable may name the agent's own journal, or another one that only the user knows.
         if (named is [var only] && only != ofAgent)
             return named;
-        var local = ofAgent ?? DefaultJournal;
-        return about.Length == 0 ? [local] : await OfNodesWithAsync(about, local, parsed, since, cancellationToken);
+        return await OfNodesWithAsync(about, ofAgent, parsed, range, cancellationToken);
     }
 
     private static async Task<string[]> OfNodesWithAsync(
-        Subject[] about, string local, ParseResult parsed, DateTimeOffset? since, CancellationToken cancellationToken)
+        Subject[] about, string? ofAgent, ParseResult parsed, HistoryRange range, CancellationToken cancellationToken)
     {
         using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
         var nodes = new HashSet<NodeName?>();
         foreach (var subject in about)
             nodes.Add(await subject.FindNodeAsync(agent, cancellationToken));
         var others = nodes.OfType<NodeName>().ToArray();
-        string[] here = nodes.Contains(null) ? [local] : [];
-        return others.Length == 0 ? here : [.. here, .. await FetchedJournals.FetchAsync(agent, others, since, cancellationToken)];
+        var local = ofAgent ?? DefaultJournal;
+        // For a past moment, the archive may have more than this node's own journal.
+        return others.Length == 0 && (ofAgent is null || range.Until is null) ? [local]
+            : await FetchedJournals.FetchAsync(agent, others, range, cancellationToken, others.Length == 0 || nodes.Contains(null) ? local : null);
     }
 
     /// <summary>Opens a single journal, for queries about one node.</summary>

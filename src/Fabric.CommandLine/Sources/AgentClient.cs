@@ -64,16 +64,31 @@ public sealed class AgentClient : IDisposable
         }
     }
 
+    /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
+    public Task<byte[]> GetBytesAsync(string path, CancellationToken cancellationToken) => ReadAsync(HttpMethod.Get, path, null, null, cancellationToken);
+
     private async Task<(byte[] Body, T Answer)> AskAsync<T>(
         HttpMethod method, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? within = null, HttpContent? content = null)
+    {
+        var body = await ReadAsync(method, path, within, content, cancellationToken);
+        try
+        {
+            return (body, JsonSerializer.Deserialize(body, json) ?? throw NotUnderstood(path, null));
+        }
+        catch (JsonException e)
+        {
+            throw NotUnderstood(path, e);
+        }
+    }
+
+    private async Task<byte[]> ReadAsync(HttpMethod method, string path, TimeSpan? within, HttpContent? content, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(within ?? Deadline);
         try
         {
             using var response = await SendAsync(method, path, deadline.Token, content);
-            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token);
-            return (body, JsonSerializer.Deserialize(body, json) ?? throw NotUnderstood(path, null));
+            return await response.Content.ReadAsByteArrayAsync(deadline.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -83,10 +98,6 @@ public sealed class AgentClient : IDisposable
         catch (HttpIOException e)
         {
             throw EndedEarly(e);
-        }
-        catch (JsonException e)
-        {
-            throw NotUnderstood(path, e);
         }
     }
 
@@ -202,7 +213,7 @@ public sealed class AgentClient : IDisposable
         {
             // The body is not in the agent's error format, so only the status is known.
         }
-        return new CommandException(code, $"the agent answered with HTTP status {(int)status}");
+        return new CommandException(code, $"the agent answered with HTTP status {(int)status}") { IsNotFound = status == HttpStatusCode.NotFound };
     }
 
     private static CommandException EndedEarly(HttpIOException e) =>

@@ -6,54 +6,72 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Copies of other nodes' journals, downloaded from their agents. They are deleted when the command exits.</summary>
+/// <summary>Copies of other nodes' journals, from their agents or the archive. They are deleted when the command exits.</summary>
 public static class FetchedJournals
 {
-    private static DirectoryInfo? s_folder;
+    private static readonly List<ClusterHistory> s_histories = [];
+    private static Lazy<DirectoryInfo> s_folder = NewFolder();
 
     /// <summary>Whether this query uses other nodes' journals.</summary>
-    public static bool Exist => s_folder is not null;
+    public static bool Exist { get; private set; }
 
-    /// <summary>The nodes selected by --node or --all-nodes; null if the query is about the local journal.</summary>
-    public static async Task<NodeName[]?> NodesAsync(ParseResult parsed, AgentClient agent, CancellationToken cancellationToken)
-    {
-        if (parsed.GetValue<bool>("--all-nodes"))
-            return await NodeQuery.NodesAsync(agent, cancellationToken);
-        return NodeIn(parsed) is { } node ? [CommonOptions.ParseNode(node)] : null;
-    }
+    /// <summary>The node selected by --node; null for --all-nodes.</summary>
+    public static NodeName[]? NodesIn(ParseResult parsed) =>
+        !parsed.GetValue<bool>("--all-nodes") && NodeIn(parsed) is { } node ? [CommonOptions.ParseNode(node)] : null;
 
     public static bool AreIn(ParseResult parsed) => parsed.GetValue<bool>("--all-nodes") || NodeIn(parsed) is not null;
 
-    /// <param name="since">Earlier history is not needed; null fetches everything.</param>
-    /// <returns>One file for each node that responded. The other nodes are reported on standard error.</returns>
-    /// <exception cref="CommandException">No node responded.</exception>
-    public static async Task<string[]> FetchAsync(AgentClient agent, NodeName[] nodes, DateTimeOffset? since, CancellationToken cancellationToken)
+    /// <param name="nodes">Null for all.</param>
+    /// <param name="local">The journal of the admin socket's agent, if that need not be copied.</param>
+    /// <returns>One file for each node that responded or is archived. What is missing is reported on standard error.</returns>
+    /// <exception cref="CommandException">There is no such node.</exception>
+    public static async Task<string[]> FetchAsync(
+        AgentClient agent, NodeName[]? nodes, HistoryRange range, CancellationToken cancellationToken, string? local = null)
     {
-        s_folder ??= Directory.CreateTempSubdirectory("fabric-journals-");
-        var folder = s_folder.FullName;
-        var files = await NodeQuery.ForEachAsync(nodes, FetchOneAsync, cancellationToken);
+        var history = await ClusterHistory.OpenAsync(agent, range, cancellationToken);
+        s_histories.Add(history);
+        nodes ??= await history.ListNodesAsync();
+        var files = await NodeQuery.ForEachAsync(local is null ? nodes : nodes.Prepend(history.Members.Node), FetchOneAsync, cancellationToken);
+        ReportGaps(history.Gaps);
         return files.OfType<string>().ToArray() is { Length: > 0 } there
             ? there
             : throw new CommandException(ExitCode.Unreachable, $"no agent sent its journal: {string.Join(", ", nodes)}");
 
         async Task<string?> FetchOneAsync(NodeName node)
         {
-            try
-            {
-                return await FetchAsync(agent, node, AgentClient.On(node, AdminPaths.Journal), since, folder, cancellationToken);
-            }
-            catch (Exception e) when (e is CommandException or HistoryException)
-            {
-                ProgressLine.Interrupt($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
-                return null;
-            }
+            if (await history.RestoreAsync(node) is not { } restored)
+                return node == history.Members.Node && local is not null ? local : await TryFetchAsync(agent, node, range.Since, cancellationToken);
+            Exist = true;
+            ReportGaps(restored.JournalGaps, node);
+            return restored.Journal;
         }
+    }
+
+    /// <summary>Fetches a journal from its agent.</summary>
+    /// <returns>Null if that fails, which is reported on standard error.</returns>
+    public static async Task<string?> TryFetchAsync(AgentClient agent, NodeName node, DateTimeOffset? since, CancellationToken cancellationToken)
+    {
+        try
+        {
+            Exist = true;
+            return await FetchAsync(agent, node, AgentClient.On(node, AdminPaths.Journal), since, s_folder.Value.FullName, cancellationToken);
+        }
+        catch (Exception e) when (e is CommandException or HistoryException)
+        {
+            ProgressLine.Interrupt($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
+            return null;
+        }
+    }
+
+    public static void ReportGaps(IEnumerable<string> gaps, NodeName? node = null)
+    {
+        foreach (var gap in gaps)
+            ProgressLine.Interrupt(node is null ? $"fabric: {gap}" : $"fabric: node {node}: {gap}");
     }
 
     /// <summary>Fetches one node's journal into a subfolder of <paramref name="folder"/> named after the node.</summary>
     /// <param name="path">The request path on the agent's admin socket.</param>
     /// <returns>The path of the downloaded journal.</returns>
-    /// <inheritdoc cref="FetchAsync(AgentClient, NodeName[], DateTimeOffset?, CancellationToken)"/>
     public static async Task<string> FetchAsync(
         AgentClient agent, NodeName node, string path, DateTimeOffset? since, string folder, CancellationToken cancellationToken)
     {
@@ -80,10 +98,14 @@ public static class FetchedJournals
 
     public static void Delete()
     {
-        var folder = s_folder;
-        s_folder = null;
-        folder?.Delete(recursive: true);
+        if (s_folder.IsValueCreated)
+            s_folder.Value.Delete(recursive: true);
+        s_histories.ForEach(history => history.Dispose());
+        s_histories.Clear();
+        (s_folder, Exist) = (NewFolder(), false);
     }
+
+    private static Lazy<DirectoryInfo> NewFolder() => new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
 
     // diff and events have their own --node, which selects the output.
     private static string? NodeIn(ParseResult parsed) =>

@@ -57,7 +57,7 @@ public static class NodeQuery
     }
 
     /// <summary>The nodes whose agents are expected to respond: all that have neither left the cluster nor shut down cleanly.</summary>
-    public static async Task<NodeName[]> NodesAsync(AgentClient agent, CancellationToken cancellationToken)
+    private static async Task<NodeName[]> NodesAsync(AgentClient agent, CancellationToken cancellationToken)
     {
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
         return NodesOf(members);

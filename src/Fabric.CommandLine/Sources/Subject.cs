@@ -61,7 +61,7 @@ public sealed record Subject(string Name, EventQuery? Events)
             else if (there.Ports.Max(p => p.Since) is var newest && !there.Ports.IsEmpty && (found is null || newest > since))
                 (found, since) = (node, newest);
         }
-        found ??= await FindPastAsync(agent, here.Node, others.Except(silent), cancellationToken);
+        found ??= await FindPastAsync(agent, here.Node, others.Except(silent), cancellationToken) ?? await FindArchivedAsync(agent, cancellationToken);
         if (found is null && silent.Count > 0)
             ProgressLine.Interrupt($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", silent)}");
         return found is null || found == here.Node ? null : Tell(found.Value);
@@ -99,6 +99,16 @@ public sealed record Subject(string Name, EventQuery? Events)
         return newest.Where(n => n.Event is not null).OrderByDescending(n => n.Event!.Hlc).Select(n => (NodeName?)n.Node).FirstOrDefault();
     }
 
+    /// <summary>Of the archived nodes that had the pod, the one whose history ends last.</summary>
+    private async Task<NodeName?> FindArchivedAsync(AgentClient agent, CancellationToken cancellationToken)
+    {
+        if (Name.Split('/') is not [{ Length: > 0 } ns, var pod])
+            return null;
+        using var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(null), cancellationToken);
+        var nodes = await history.SearchAsync(archive => archive.FindPodsAsync(ns, pod, isPrefix: false, cancellationToken)) ?? [];
+        return (await NodeQuery.ForEachAsync(nodes, history.DescribeAsync, cancellationToken)).MaxBy(node => node?.To)?.Name;
+    }
+
     private async Task<EventEntry?> NewestAsync(AgentClient agent, NodeName node, CancellationToken cancellationToken)
     {
         try
@@ -116,7 +126,7 @@ public sealed record Subject(string Name, EventQuery? Events)
 
     private NodeName Tell(NodeName node)
     {
-        ProgressLine.Interrupt($"fabric: {Name} is node {node}'s: its agent answers");
+        ProgressLine.Interrupt($"fabric: {Name} was found on node {node}");
         return node;
     }
 }

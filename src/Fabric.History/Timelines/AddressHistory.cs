@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -70,4 +71,9 @@ public sealed class AddressHistory(NodeHistory history)
 /// <param name="Why">Why the address was released; null if it was not.</param>
 /// <param name="EndedRest">Whether the address's quarantine was cut short because the pool was exhausted.</param>
 public sealed record AddressHolding(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
-    DateTimeOffset? To, long? ToOrdering, string? Why, bool EndedRest);
+    DateTimeOffset? To, long? ToOrdering, string? Why, bool EndedRest)
+{
+    /// <summary>Set in an answer about several nodes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NodeName? Node { get; init; }
+}

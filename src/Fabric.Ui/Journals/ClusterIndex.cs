@@ -46,7 +46,7 @@ internal sealed class ClusterIndex(JournalSource journals)
     /// <summary>The nodes' states at a moment, ordered by node; null where a journal does not cover the moment.</summary>
     public async Task<ImmutableArray<(NodeIndex Node, PastState? State)>> AtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await NodesAsync(cancellationToken);
+        var nodes = (await NodesAsync(cancellationToken)).RemoveAll(node => node.Journal.LeftAt < (at ?? DateTimeOffset.MaxValue));
         return [.. nodes.Zip(await Task.WhenAll(nodes.Select(n => ThrottleAsync(() => n.AtAsync(at, cancellationToken), cancellationToken))))];
     }
 

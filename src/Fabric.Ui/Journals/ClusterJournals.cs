@@ -12,7 +12,6 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
 {
     private readonly AgentClient _agent = new(request.AdminSocket);
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-ui-"));
-    private NodeName[] _nodes = [];
     private NodeName _agentNode;
     private int _copies;
 
@@ -24,12 +23,15 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     {
         var (_, status) = await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
         (Name, _agentNode) = ($"through {status.Node}", status.Node);
+        using var history = await ClusterHistory.OpenAsync(_agent, new HistoryRange(request.Since), cancellationToken);
         // Without remoting, the agent can't reach other nodes.
-        _nodes = status.Remoting is null ? [status.Node] : await NodeQuery.NodesAsync(_agent, cancellationToken);
+        var nodes = status.Remoting is null ? [status.Node] : await history.ListNodesAsync();
         var missing = ImmutableSortedDictionary.CreateBuilder<NodeName, string>();
-        var journals = await NodeQuery.ForEachAsync(_nodes, async node =>
+        var journals = await NodeQuery.ForEachAsync(nodes, async node =>
         {
             var old = known.FirstOrDefault(j => j.Node == node);
+            if (!history.IsMember(node))
+                return old is { LeftAt: not null } ? old : await RestoreAsync(history, node, cancellationToken);
             try
             {
                 return (node == status.Node ? await OpenLocalAsync(status, old, cancellationToken) : null) ?? await FetchAsync(node, old, cancellationToken);
@@ -39,7 +41,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
                 lock (missing)
                     missing[node] = e.Message;
                 // Keep the previous copy.
-                return old;
+                return old ?? await RestoreAsync(history, node, cancellationToken);
             }
         }, cancellationToken);
         return new CurrentJournals([.. journals.OfType<NodeJournal>().OrderBy(j => j.Node)], missing.ToImmutable());
@@ -69,7 +71,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     /// <summary>Fetches a copy, unless nothing has happened since the last one.</summary>
     private async Task<NodeJournal> FetchAsync(NodeName node, NodeJournal? old, CancellationToken cancellationToken)
     {
-        if (old is not null)
+        if (old is { LeftAt: null })
         {
             var newest = PathFor(node, AdminPaths.Events) + EventQueryText.Format(new EventQuery { Limit = 1 });
             await foreach (var line in _agent.GetLinesAsync(newest, cancellationToken))
@@ -89,6 +91,17 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
             Directory.Delete(folder, recursive: true);
             throw;
         }
+    }
+
+    /// <returns>Null if the archive has no journal of the node.</returns>
+    private async Task<NodeJournal?> RestoreAsync(ClusterHistory history, NodeName node, CancellationToken cancellationToken)
+    {
+        if (await history.RestoreAsync(node) is not { } restored)
+            return null;
+        var folder = Path.Combine(_folder.Value.FullName, $"{Interlocked.Increment(ref _copies)}");
+        Directory.Move(Path.GetDirectoryName(restored.Journal)!, folder);
+        var journal = await NodeJournal.OpenAsync(Path.Combine(folder, Path.GetFileName(restored.Journal)), folder, cancellationToken);
+        return history.IsMember(node) ? journal : journal with { LeftAt = history.LeftAt(node) ?? restored.Periods[^1].To };
     }
 
     /// <summary>Addresses the agent's own node directly, which also works without remoting.</summary>

@@ -7,6 +7,9 @@ namespace Fabric.Ui.Journals;
 /// <param name="Folder">The temporary folder of a fetched copy, deleted on disposal; null if this object does not own the file.</param>
 internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? Folder) : IAsyncDisposable
 {
+    /// <summary>Set for a deleted node, which later moments don't show.</summary>
+    public DateTimeOffset? LeftAt { get; init; }
+
     /// <exception cref="HistoryException">There is no such file, or it has no event.</exception>
     /// <exception cref="Fabric.Actors.JournalException">The file is not a journal, or is damaged.</exception>
     public static async Task<NodeJournal> OpenAsync(string path, string? folder, CancellationToken cancellationToken)

@@ -88,8 +88,9 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
     }
 
     /// <summary>What any other node has seen of a node that can't tell for itself.</summary>
-    private IEnumerable<Finding> OfSilent(NodeName node) => evidence.ContainsKey(node) ? [] : evidence.Values.SelectMany(other => other.Faults)
-        .Where(fault => fault.Peer == node && fault.Kind == FaultKind.Underlay).Select(fault => Down(node, fault)).OfType<Finding>();
+    private IEnumerable<Finding> OfSilent(NodeName node) => evidence.Values.SelectMany(other => other.Faults)
+        .Where(fault => fault.Peer == node && fault.Kind == FaultKind.Underlay && (!evidence.ContainsKey(node) || source.EndOf(node) < fault.Period.To))
+        .Select(fault => Down(node, fault)).OfType<Finding>();
 
     /// <summary>An unreachable member alone is no failure, because pods outlive their agent. Together with a broken path it is.</summary>
     /// <returns>Null if the rest of the cluster still reached the node.</returns>

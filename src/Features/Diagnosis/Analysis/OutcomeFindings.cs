@@ -195,7 +195,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     $"tcpdump -ni any host {leg.Address}"),
             };
         }
-        if (leg.Target.Node is not { } node || !recording.Contains(node))
+        if (leg.Target.Node is not { } node || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
             return silent with { Evidence = [$"The packets left {first}. Whether they arrived is not known."] };
         var arrivals = leg.Arrivals.FindAll(arrival => new Period(failures[0].Time, failures[^1].Time).Contains(arrival.Time, Attempt.Skew));
         if (node == first || arrivals.Exists(arrival => arrival.Outcome == TrafficOutcome.Unanswered))

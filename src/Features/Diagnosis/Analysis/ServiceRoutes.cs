@@ -12,7 +12,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
 {
     public const int MaxPorts = 8;
 
-    private readonly Dictionary<IpAddress, KnownNode?> _owners = [];
+    private readonly Dictionary<IpAddress, List<KnownNode>> _owners = [];
     private readonly Dictionary<NodeName, ServiceScope> _scopes = [];
     private readonly ServiceFindings _findings = new(timeline);
 
@@ -68,7 +68,8 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
 
     private ushort NumberOf(PortRecord port) => IsNodePort ? port.NodePort : port.Port;
 
-    private KnownNode? OwnerOf(IpAddress address) => _owners.TryGetValue(address, out var owner) ? owner : _owners[address] = source.OwnerOf(address);
+    private KnownNode? OwnerOf(EndpointPeriod endpoint) => EvidenceSource.OwnerAt(
+        _owners.GetValueOrDefault(endpoint.Address) ?? (_owners[endpoint.Address] = source.OwnersOf(endpoint.Address)), endpoint.Period.From);
 
     private void Follow(Route route, ServiceRecord service, Period period, bool isByHost, IpAddress? masqueraded)
     {
@@ -85,15 +86,15 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
         var ofPort = ofFamily.FindAll(e => isHeadless || (e.Port?.Name, e.Port?.Protocol) == (port!.Name, port.Protocol));
         // An announcement moves with the endpoints, so only a node port or the client itself fixes the node.
         var isLocal = policy == TrafficPolicy.Local && !isHeadless && (IsNodePort || !isExternal);
-        var serving = Serving(ofPort.FindAll(e => !isLocal || OwnerOf(e.Address)?.Name == route.Entry), period).DistinctBy(e => (e.Address, e.Period)).ToList();
+        var serving = Serving(ofPort.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.Entry), period).DistinctBy(e => (e.Address, e.Period)).ToList();
         foreach (var endpoint in serving)
         {
-            var node = OwnerOf(endpoint.Address)?.Name;
+            var node = OwnerOf(endpoint)?.Name;
             var hidesClient = route.FrontendPacket is not null && service.ExternalPolicy == TrafficPolicy.Cluster
                 && (isByHost || isExternal && node != route.Entry);
             var gateway = source.Nodes.FirstOrDefault(known => known.Name == (route.Entry ?? node))?.GatewayOf(route.Source.IsV6);
             var seen = hidesClient ? gateway ?? masqueraded
-                : NodeAddressOf(route) ?? (OwnerOf(endpoint.Address)?.Has(endpoint.Address) == false ? masqueraded : null);
+                : NodeAddressOf(route) ?? (OwnerOf(endpoint)?.Has(endpoint.Address) == false ? masqueraded : null);
             var number = isHeadless ? route.Port : endpoint.Port!.Port;
             var packet = PacketQuery.Between(seen ?? route.Source, endpoint.Address, route.Protocol, number == 0 ? null : number);
             route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,

@@ -53,7 +53,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var (status, summary) = isGone ? Gone(incidents) : incidents is [{ To: null } first, ..] ? Failing(first) : NotFailing(incidents, missing);
         var telling = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
             ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
-        return new DiagnosisAnswer(status, summary, source.Range.Since, source.End, [.. incidents], [.. plan.Notes.Concat(Notes(status)).Distinct()], missing)
+        var notes = plan.Notes.Union(Notes(status)).Union(source.Gaps);
+        return new DiagnosisAnswer(status, summary, source.Range.Since, source.End, [.. incidents], [.. notes], missing)
         {
             NamesFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
             Trace = (telling?.Packet, nodes),

@@ -31,7 +31,8 @@ internal sealed class WhySession(string adminSocket) : IDisposable
 
     /// <summary>All named journals, or those of these nodes.</summary>
     public async Task<IEnumerable<string>> JournalsAsync(IEnumerable<NodeName> nodes) => !Source.IsLive ? _files.Journals
-        : (await Source.JournalsAsync(nodes.Where(node => !Source.Missing.ContainsKey(node)).DefaultIfEmpty(Source.Home))).Values;
+        : (await Source.JournalsAsync(nodes.Where(node => !Source.Missing.ContainsKey(node) || Source.EndOf(node) is not null)
+            .DefaultIfEmpty(Source.Home))).Values;
 
     public void Dispose()
     {

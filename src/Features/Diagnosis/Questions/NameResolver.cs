@@ -55,7 +55,8 @@ internal sealed class NameResolver(EvidenceSource source)
     public async Task<Party> AddressAsync(IpAddress address)
     {
         var owner = source.OwnerOf(address)?.Name;
-        var pods = (await source.AskAsync(owner ?? source.Home, EvidenceRoutes.Node, source.Range))?.Pods ?? [];
+        var owners = source.OwnersOf(address).Select(node => node.Name).DefaultIfEmpty(source.Home);
+        var pods = (await source.AskAsync(owners, EvidenceRoutes.Node, _ => source.Range)).Values.SelectMany(node => node.Pods);
         var holders = pods.Where(pod => pod.Addresses.Contains(address)).Select(pod => pod with { Addresses = [address] });
         return new Party($"{address}", [.. holders.DefaultIfEmpty(new ConnectionEnd(owner, null, [address], Period.Always))])
         {
@@ -109,7 +110,7 @@ internal sealed class NameResolver(EvidenceSource source)
     /// <summary>Only the API knows the pods of silent nodes, those on the host network, and those that never started.</summary>
     private async Task<IEnumerable<ConnectionEnd>> CandidatesAsync(EndName name, bool asksApi, Func<ConnectionEnd, bool> isWanted)
     {
-        var nodes = await NodesWithAsync(name.Namespace, isWanted);
+        var nodes = await NodesWithAsync(name, isWanted);
         var recorded = (await PodsOnAsync(nodes, name.Prefix is { } prefix ? [name.Namespace, prefix] : [name.Namespace])).ToList();
         if (!asksApi || source.Missing.Count == 0 && recorded.Any(isWanted))
             return recorded;
@@ -117,10 +118,15 @@ internal sealed class NameResolver(EvidenceSource source)
         return recorded.Concat(current.ExceptBy(recorded.Select(pod => (pod.Node, pod.Pod)), pod => (pod.Node, pod.Pod)));
     }
 
-    /// <summary>In a large cluster, the nodes of the current pods suffice if none of those can have replaced another one during the time range.</summary>
-    private async Task<IEnumerable<NodeName>> NodesWithAsync(string ns, Func<ConnectionEnd, bool> isWanted)
+    /// <summary>
+    /// In a large cluster, the archive's index names the nodes. Without it, those of the current pods suffice if none of these can have replaced another one
+    /// during the time range.
+    /// </summary>
+    private async Task<IEnumerable<NodeName>> NodesWithAsync(EndName name, Func<ConnectionEnd, bool> isWanted)
     {
-        var current = IsLarge ? (await source.CurrentPodsAsync(ns)).Where(isWanted).ToList() : [];
+        var current = IsLarge ? (await source.CurrentPodsAsync(name.Namespace)).Where(isWanted).ToList() : [];
+        if (IsLarge && await source.FindPodsAsync(name.Namespace, name.Name) is [_, ..] indexed)
+            return indexed.Union(current.Select(pod => pod.Node).OfType<NodeName>()).Intersect(source.Nodes.Select(node => node.Name));
         return current.Count > 0 && current.TrueForAll(pod => pod.Period.From < source.Range.Since)
             ? current.Select(pod => pod.Node).OfType<NodeName>()
             : source.Nodes.Select(node => node.Name);
@@ -226,6 +232,7 @@ internal sealed class NameResolver(EvidenceSource source)
                 : "Check the name, -n and --since.",
             name.Kind == EndKind.Service && services?.RecordedSince is null ? "No node has recorded Services." : null,
             .. source.Missing.OrderBy(node => node.Key).Take(3).Select(node => $"It may be on {node.Key}: {node.Value}."),
+            .. source.Gaps.Take(3),
         ];
         return new UnknownNameException(string.Join(' ', sentences.OfType<string>()));
     }

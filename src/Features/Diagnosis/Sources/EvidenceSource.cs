@@ -11,6 +11,9 @@ namespace Fabric.Diagnosis;
 
 internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs)
 {
+    /// <summary>Set for a deleted node, whose addresses another one may have now.</summary>
+    public DateTimeOffset? LeftAt { get; init; }
+
     /// <summary>A node and its peers, as the end of its journal has them.</summary>
     public static async Task<IEnumerable<KnownNode>> ReadAsync(NodeName node, NodeHistory history, CancellationToken cancellationToken)
     {
@@ -34,7 +37,8 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
 internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now, CancellationToken cancellationToken)
 {
     private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _answers = [];
-    private readonly ConcurrentDictionary<NodeName, string> _missing = [];
+    private readonly ConcurrentDictionary<NodeName, string> _missing = [], _failed = [];
+    private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _ends = [];
 
     public ImmutableArray<KnownNode> Nodes => nodes;
 
@@ -49,12 +53,30 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     public CancellationToken Cancellation => cancellationToken;
 
-    /// <summary>The nodes that were asked in vain, each with the reason.</summary>
+    /// <summary>The nodes that were asked in vain, or whose newest evidence is missing, each with the reason.</summary>
     public IReadOnlyDictionary<NodeName, string> Missing => _missing;
 
-    /// <summary>The node that has an address, or whose pods get it.</summary>
-    public KnownNode? OwnerOf(IpAddress address) =>
-        nodes.FirstOrDefault(node => node.Addresses.Contains(address) || node.PodCidrs.Any(c => c.Contains(address)));
+    /// <summary>A sentence for each time that is missing of a deleted, reinstalled or archived node.</summary>
+    public virtual IEnumerable<string> Gaps => [];
+
+    /// <summary>Of the nodes that have had an address one after another, the one at a time.</summary>
+    public static KnownNode? OwnerAt(List<KnownNode> owners, DateTimeOffset time) => owners.Find(node => !(node.LeftAt < time)) ?? owners.LastOrDefault();
+
+    /// <summary>The node that has an address at the end of the range, or whose pods get it.</summary>
+    public KnownNode? OwnerOf(IpAddress address) => OwnerAt(OwnersOf(address), End);
+
+    /// <summary>The nodes that have had an address, oldest first.</summary>
+    public List<KnownNode> OwnersOf(IpAddress address) =>
+    [
+        .. nodes.Where(node => node.Addresses.Contains(address) || node.PodCidrs.Any(cidr => cidr.Contains(address)))
+            .OrderBy(node => node.LeftAt ?? DateTimeOffset.MaxValue),
+    ];
+
+    /// <summary>When a dead node's evidence ends; null for other nodes.</summary>
+    public DateTimeOffset? EndOf(NodeName node) => _ends.TryGetValue(node, out var end) ? end : null;
+
+    /// <summary>The nodes that have had pods whose names begin with a prefix; null if only asking all of them can tell.</summary>
+    public virtual Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) => Task.FromResult<ImmutableArray<NodeName>?>(null);
 
     /// <summary>Asks every node for its addresses. Until then, only those of the underlay are sure to be known.</summary>
     public async Task ReadAllAddressesAsync()
@@ -96,9 +118,17 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     protected virtual async Task<T> ReadAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query) =>
         (await JournalsAsync([node])).TryGetValue(node, out var journal)
             ? await Task.Run(() => route.ReadAsync(journal, query, Cancellation), Cancellation)
-            : throw new HistoryException(_missing[node]);
+            : throw new HistoryException(_failed[node]);
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
+
+    /// <param name="isMember">Whether its pods may still run, so that the time after the end counts as missing.</param>
+    protected void SetEnd(NodeName node, DateTimeOffset end, bool isMember)
+    {
+        _ends[node] = end;
+        if (isMember)
+            _missing.TryAdd(node, $"its agent does not answer, so only the time until {Wording.Time(end)} is known");
+    }
 
     private Task<T?> Once<T>(NodeName node, string request, Func<Task<T>> read)
         where T : class => (Task<T?>)_answers.GetOrAdd((node, request), _ => TryAsync(node, read));
@@ -108,11 +138,11 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     {
         try
         {
-            return _missing.ContainsKey(node) ? null : await read();
+            return _failed.ContainsKey(node) ? null : await read();
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            _missing.TryAdd(node, e.Message.Split('\n')[0]);
+            _missing[node] = _failed.GetOrAdd(node, e.Message.Split('\n')[0]);
             return null;
         }
     }

@@ -86,10 +86,11 @@ internal sealed class EncryptionCommand(CommandTree tree)
 
     private async Task<string[]> PathsAsync(ParseResult parsed, bool hasFiles, DateTimeOffset since, CancellationToken cancellationToken)
     {
-        if (hasFiles || FetchedJournals.AreIn(parsed))
+        if (hasFiles)
             return await _history.FindAsync(parsed, since, cancellationToken);
-        using var agent = tree.Common.Connect(parsed);
-        return await FetchedJournals.FetchAsync(agent, await NodeQuery.NodesAsync(agent, cancellationToken), since, cancellationToken);
+        using var agent = new AgentClient(parsed.GetValue(tree.Common.AdminSocket)!);
+        // The report takes a fetched journal to hold until now, which a dead node's does not.
+        return await FetchedJournals.FetchAsync(agent, FetchedJournals.NodesIn(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
     }
 
     private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.Bound(text, option, now) is not { } bound ? null

@@ -15,6 +15,9 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 
+    /// <summary>The times that are missing of stopped, deleted and reinstalled nodes.</summary>
+    public ImmutableArray<string> Gaps { get; private init; } = [];
+
     /// <summary>How many nodes have answered.</summary>
     public int Answered { get; private init; }
 
@@ -28,32 +31,36 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
     };
 
     /// <summary>Queries all nodes, or the named one, through an agent.</summary>
+    /// <param name="isLive">Whether only new traffic is wanted, which only running agents have.</param>
     /// <exception cref="CommandException">The agent does not answer, or no node does.</exception>
-    public static async Task<ClusterTraffic> AskAsync(AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken)
+    public static async Task<ClusterTraffic> AskAsync(
+        AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
     {
-        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
-        var nodes = only is { } node ? [node] : NodeQuery.NodesOf(members);
-        var others = NodeQuery.AskEach(agent, nodes.Where(n => n != members.Node), query.ToPath(), TrafficJson.Default.TrafficAnswer, cancellationToken);
-        var (answers, silent) = (new List<TrafficAnswer>(), new List<SilentNode>());
-        try
+        var range = new HistoryRange(query.Since, query.Until, TrafficFile.Name) { UsesArchive = !isLive };
+        using var history = await ClusterHistory.OpenAsync(agent, range, cancellationToken);
+        var nodes = only is { } named ? [named] : isLive ? NodeQuery.NodesOf(history.Members) : await history.ListNodesAsync();
+        var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), AskNodeAsync, cancellationToken);
+        var silent = results.Select(result => result.Silent).OfType<SilentNode>().ToList();
+        return results.Select(result => result.Answer).OfType<TrafficAnswer>().ToList() is [_, ..] answers
+            ? Of(answers, silent, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
+            : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {silent[0].Node}: {silent[0].Error}");
+
+        async Task<(TrafficAnswer? Answer, SilentNode? Silent, IEnumerable<string> Gaps)> AskNodeAsync(NodeName node)
         {
             // Without remoting, an agent answers only for itself.
-            if (nodes.Contains(members.Node))
-                answers.Add((await agent.GetAsync(query.ToPath(), TrafficJson.Default.TrafficAnswer, cancellationToken)).Answer);
+            var isHome = node == history.Members.Node;
+            try
+            {
+                if (await history.RestoreAsync(node) is { } restored && TrafficFile.Beside(restored.Journal) is var file && File.Exists(file))
+                    return (TrafficReader.Read(file, node, query, cancellationToken), null, restored.Gaps.Select(gap => $"node {node}: {gap}"));
+                var path = isHome ? query.ToPath() : AgentClient.On(node, query.ToPath());
+                return ((await agent.GetAsync(path, TrafficJson.Default.TrafficAnswer, cancellationToken)).Answer, null, []);
+            }
+            catch (CommandException e) when (!isHome || e.ExitCode != ExitCode.Usage)
+            {
+                return (null, new SilentNode(node, e.Message), []);
+            }
         }
-        catch (CommandException e) when (e.ExitCode != ExitCode.Usage)
-        {
-            silent.Add(new SilentNode(members.Node, e.Message));
-        }
-        foreach (var other in others)
-        {
-            if (await other.Answer is (_, { } answer, _))
-                answers.Add(answer);
-            else
-                silent.Add(new SilentNode(other.Node, (await other.Answer).Fault!));
-        }
-        return answers.Count > 0 ? Of(answers, silent, query.Filter)
-            : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {silent[0].Node}: {silent[0].Error}");
     }
 
     /// <summary>Reads the files of flow records beside journals. A node without one is left out.</summary>
@@ -81,6 +88,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
     public IEnumerable<string> Warnings(Func<DateTimeOffset, string> time) =>
     [
         .. Silent.Select(s => $"the records of node {s.Node} are missing: {s.Error}"),
+        .. Gaps,
         .. Losses.Select(loss => $"between {time(loss.First)} and {time(loss.Last)}, {loss.Description}"),
         .. LeftOut > 0 ? [$"{LeftOut} smaller flows were not read: choose a shorter time or a narrower filter"] : Array.Empty<string>(),
     ];

@@ -88,7 +88,8 @@ internal sealed class ObserveCommand(CommonOptions common)
         var files = parsed.GetValue(_journals) ?? [];
         if (files.Length == 0 && since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
         {
-            await FollowAsync(parsed, (from, token) => ClusterTraffic.AskAsync(agent, node, new TrafficQuery(from, null, filter), token), cancellationToken);
+            await FollowAsync(
+                parsed, (from, token) => ClusterTraffic.AskAsync(agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
             return ExitCode.Ok;
         }
         var query = new TrafficQuery(since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1)), until, filter);

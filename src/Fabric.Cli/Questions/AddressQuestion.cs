@@ -1,0 +1,52 @@
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Finds the pods that have had an address on several nodes. A pod CIDR passes from a deleted node to a new one.</summary>
+internal static class AddressQuestion
+{
+    /// <summary>Everything that the nodes' own journals and the archive have.</summary>
+    public static HistoryRange Range { get; } = new(DateTimeOffset.UnixEpoch.AddDays(1), OnlyFile: Path.GetFileName(HistoryOptions.DefaultJournal));
+
+    public static async Task<AddressHeld> OfJournalsAsync(IpAddress address, IEnumerable<string> journals, CancellationToken cancellationToken) =>
+        Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
+
+    /// <summary>Reads the nodes that the archive names, and the one whose pod CIDR has the address now.</summary>
+    /// <returns>Null if the archive knows no such node, or there is none.</returns>
+    public static async Task<AddressHeld?> OfClusterAsync(IpAddress address, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
+    {
+        if (await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) is not [_, ..] archived)
+            return null;
+        var owners = history.Members.Members.Where(m => !m.IsFormer && m.PodCidrs.Any(cidr => cidr.Contains(address))).Select(m => m.Node);
+        var parts = await NodeQuery.ForEachAsync(archived.Union(owners), ReadNodeAsync, cancellationToken);
+        return parts.SelectMany(own => own).ToArray() is [_, ..] all ? Merge(address, all) : null;
+
+        async Task<AddressHeld[]> ReadNodeAsync(NodeName node)
+        {
+            if (await history.RestoreAsync(node) is not { } restored)
+            {
+                var own = await FetchedJournals.TryFetchAsync(agent, node, null, cancellationToken);
+                return own is null ? [] : [await ReadAsync(address, own, null, cancellationToken)];
+            }
+            FetchedJournals.ReportGaps(restored.Gaps, node);
+            return await Task.WhenAll(restored.Periods.Select(period =>
+                ReadAsync(address, period.Journal, period == restored.Periods[^1] && history.IsMember(node) ? null : period.To, cancellationToken)));
+        }
+    }
+
+    private static AddressHeld Merge(IpAddress address, AddressHeld[] parts) =>
+        new(address, [.. parts.SelectMany(part => part.Holders).OrderBy(holder => holder.From ?? holder.To)], parts[^1].AsOf);
+
+    /// <param name="end">When the journal was given up, with the pods that it still had; null if it is the node's current one.</param>
+    private static async Task<AddressHeld> ReadAsync(IpAddress address, string path, DateTimeOffset? end, CancellationToken cancellationToken)
+    {
+        await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
+        var last = await journal.StateAsync(at: null, cancellationToken);
+        var holders = (await new AddressHistory(journal).OfAsync(address, cancellationToken)).Select(holder => holder with { Node = last.State.Agent?.Node })
+            .Select(holder => holder.To is null && end is not null ? holder with { To = end, Why = "unknown: the node's history ends" } : holder);
+        return new AddressHeld(address, [.. holders], PastAnswers.AsOf(journal, last.Moment));
+    }
+}

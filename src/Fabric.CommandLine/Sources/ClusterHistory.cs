@@ -1,0 +1,155 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Sources;
+
+/// <summary>Decides for each node whether its agent or the archive answers a question, and collects the times that neither has. Thread-safe.</summary>
+/// <remarks>An agent that has the whole time range answers itself, so a question about running nodes does not depend on the archive.</remarks>
+public sealed class ClusterHistory : IDisposable
+{
+    private const int MaxGaps = 10;
+
+    /// <summary>For an agent that the cluster already lists as unreachable.</summary>
+    private static readonly TimeSpan s_shortTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>An archive that is further behind does not replace a running agent.</summary>
+    private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(15);
+
+    private readonly HistoryRange _range;
+    private readonly CancellationToken _cancellation;
+    private readonly Dictionary<NodeName, MemberEntry> _current;
+    private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-archive-"));
+    private readonly ConcurrentDictionary<NodeName, Lazy<Task<RestoredNode?>>> _restored = [];
+    private readonly ConcurrentDictionary<NodeName, string> _lost = [];
+    private readonly IHistoryArchive? _archive;
+    private volatile string? _fault;
+
+    private ClusterHistory(MembersAnswer members, HistoryRange range, IHistoryArchive? archive, CancellationToken cancellationToken)
+    {
+        (Members, _range, _archive, _cancellation) = (members, range, archive, cancellationToken);
+        _current = members.Members.Where(member => !member.IsFormer).DistinctBy(member => member.Node).ToDictionary(member => member.Node);
+    }
+
+    public MembersAnswer Members { get; }
+
+    /// <summary>A sentence for each node that was looked for and whose history is missing, and for an archive that does not answer.</summary>
+    public IEnumerable<string> Gaps =>
+    [
+        .. _lost.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
+        .. new[] { _lost.Count > MaxGaps ? $"the history of {_lost.Count - MaxGaps} more nodes is missing" : null, _fault }.OfType<string>(),
+    ];
+
+    /// <exception cref="CommandException">The agent does not answer.</exception>
+    public static async Task<ClusterHistory> OpenAsync(AgentClient agent, HistoryRange range, CancellationToken cancellationToken)
+    {
+        var connecting = range.UsesArchive ? InstalledFeatures.Of<IArchiveConnector>().SingleOrDefault()?.ConnectAsync(agent, range, cancellationToken) : null;
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
+        return new ClusterHistory(members, range, connecting is null ? null : await connecting, cancellationToken);
+    }
+
+    /// <summary>The nodes whose agents are expected to answer, and the stopped and deleted ones that the archive has. The others become gaps.</summary>
+    public async Task<NodeName[]> ListNodesAsync()
+    {
+        var departed = await FindDepartedAsync();
+        var stopped = _current.Keys.Except(NodeQuery.NodesOf(Members)).ToList();
+        var archived = (await NodeQuery.ForEachAsync(stopped, DescribeAsync, _cancellation)).OfType<ArchivedNode>().Select(node => node.Name).ToList();
+        foreach (var node in stopped.Except(archived))
+            _lost[node] = $"its agent has been down since {Rfc3339TimeConverter.Text(_current[node].Since)}";
+        return [.. NodeQuery.NodesOf(Members).Concat(archived).Concat(departed.Select(node => node.Name)).Order()];
+    }
+
+    /// <summary>The deleted nodes that the archive has. Deleted and reinstalled nodes that it lacks become gaps.</summary>
+    public async Task<ArchivedNode[]> FindDepartedAsync()
+    {
+        var since = _range.Since ?? _range.Until ?? Members.At;
+        var archived = await SearchAsync(archive => archive.ListNodesAsync(since, _cancellation)) ?? [];
+        foreach (var former in Members.Members.Where(m => m.IsFormer && m.Since >= since && !archived.Contains(m.Node)).OrderBy(m => m.Since))
+            _lost[former.Node] = $"it {(IsMember(former.Node) ? "was reinstalled" : "left the cluster")} at {Rfc3339TimeConverter.Text(former.Since)}";
+        var departed = await NodeQuery.ForEachAsync(archived.Where(node => !IsMember(node)), DescribeAsync, _cancellation);
+        return [.. departed.OfType<ArchivedNode>().Where(node => node.To > since)];
+    }
+
+    /// <summary>When a node that is no member left the cluster; null if the cluster no longer knows.</summary>
+    public DateTimeOffset? LeftAt(NodeName node) => Members.Members.Where(m => m.IsFormer && m.Node == node).Max(m => (DateTimeOffset?)m.Since);
+
+    public bool IsMember(NodeName node) => node == Members.Node || _current.ContainsKey(node);
+
+    /// <returns>Null if there is no archive, or it does not answer.</returns>
+    public Task<ImmutableArray<NodeName>?> SearchAsync(Func<IHistoryArchive, Task<ImmutableArray<NodeName>>> search) =>
+        TryAsync<ImmutableArray<NodeName>?>(async archive => await search(archive));
+
+    /// <returns>Null if the archive has nothing of the node in the range, or does not answer.</returns>
+    public Task<ArchivedNode?> DescribeAsync(NodeName node) => TryAsync(async archive =>
+        await archive.DescribeAsync(node, _cancellation) is { } found && _range.Overlaps(found.From, found.To) ? found : null);
+
+    /// <summary>Restores a node's files, if the archive has more of the range than its agent can give. They last until this is disposed.</summary>
+    /// <returns>Null if the agent is to be asked.</returns>
+    public Task<RestoredNode?> RestoreAsync(NodeName node) => _restored.GetOrAdd(node, _ => new(() => TryAsync(archive => ChooseAsync(archive, node)))).Value;
+
+    public void Dispose()
+    {
+        if (_folder.IsValueCreated)
+            _folder.Value.Delete(recursive: true);
+    }
+
+    private async Task<RestoredNode?> ChooseAsync(IHistoryArchive archive, NodeName node)
+    {
+        var (horizon, end) = (IsMember(node) ? await HorizonAsync(archive, node) : null, _range.Until < Members.At ? _range.Until.Value : Members.At);
+        if (horizon <= (_range.Since ?? end) || await DescribeAsync(node) is not { } archived || archived.From >= horizon)
+            return null;
+        if (horizon is { } first && first < end && end - archived.To > s_maxLag)
+        {
+            _lost[node] = $"its own files begin at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Ask about the time before with --until";
+            return null;
+        }
+        try
+        {
+            var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value), _cancellation);
+            return horizon < end || restored.Periods[^1].To is var last && last >= end ? restored
+                : restored with { EndsAt = last, Gaps = restored.Gaps.Add($"its history ends at {Rfc3339TimeConverter.Text(last)}") };
+        }
+        catch (Exception e) when (e is HistoryException or JournalException)
+        {
+            _lost[node] = e.Message;
+            return null;
+        }
+    }
+
+    /// <returns>Null if the agent does not answer.</returns>
+    private async Task<DateTimeOffset?> HorizonAsync(IHistoryArchive archive, NodeName node)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_cancellation);
+        if (node != Members.Node && _current[node].State is "unreachable" or "down")
+            timeout.CancelAfter(s_shortTimeout);
+        try
+        {
+            return await archive.ReadHorizonAsync(node == Members.Node ? null : node, timeout.Token);
+        }
+        catch (CommandException e) when (e.IsNotFound)
+        {
+            // That agent uploads nothing.
+            return DateTimeOffset.MinValue;
+        }
+        catch (Exception e) when (e is CommandException || e is OperationCanceledException && !_cancellation.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>After one failure the archive is not asked again, so that a question waits for it only once.</summary>
+    private async Task<T?> TryAsync<T>(Func<IHistoryArchive, Task<T?>> ask)
+    {
+        try
+        {
+            return _archive is null || _fault is not null ? default : await ask(_archive);
+        }
+        catch (CommandException e)
+        {
+            _fault = $"only running agents were asked, because {e.Message}";
+            return default;
+        }
+    }
+}

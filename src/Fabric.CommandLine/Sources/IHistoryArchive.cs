@@ -1,0 +1,68 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Sources;
+
+/// <summary>A feature that keeps the nodes' history elsewhere.</summary>
+public interface IArchiveConnector : IContribution
+{
+    /// <returns>Null if this cluster has no archive.</returns>
+    Task<IHistoryArchive?> ConnectAsync(AgentClient agent, HistoryRange range, CancellationToken cancellationToken);
+}
+
+/// <summary>The archived history of one time range. Every method throws <see cref="CommandException"/> if the archive can't be reached.</summary>
+public interface IHistoryArchive
+{
+    Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken);
+
+    /// <summary>The nodes that may have had a pod with a name, or with one that begins with it.</summary>
+    Task<ImmutableArray<NodeName>> FindPodsAsync(string ns, string name, bool isPrefix, CancellationToken cancellationToken);
+
+    /// <summary>The nodes on which a pod may have had an address.</summary>
+    Task<ImmutableArray<NodeName>> FindAddressAsync(IpAddress address, CancellationToken cancellationToken);
+
+    /// <returns>Null if it has nothing of the node in the range.</returns>
+    Task<ArchivedNode?> DescribeAsync(NodeName node, CancellationToken cancellationToken);
+
+    /// <summary>Asks a node's agent for the time from which its own files are complete.</summary>
+    /// <param name="node">Null for the agent of the admin socket.</param>
+    Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken);
+
+    /// <exception cref="History.HistoryException">It has nothing usable of the node in the range.</exception>
+    Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken);
+}
+
+/// <summary>The history that a question needs.</summary>
+/// <param name="Since">Null if the question is about one moment, and its causes.</param>
+/// <param name="Until">Null for up to now.</param>
+/// <param name="OnlyFile">The name of the only one of a node's files that is read; null for all.</param>
+public sealed record HistoryRange(DateTimeOffset? Since, DateTimeOffset? Until = null, string? OnlyFile = null)
+{
+    /// <summary>False if only running agents may answer.</summary>
+    public bool UsesArchive { get; init; } = true;
+
+    public bool Overlaps(DateTimeOffset from, DateTimeOffset to) => !(to <= Since) && !(from > Until);
+}
+
+/// <summary>What an archive has of a node. Its times may reach a little beyond the range.</summary>
+public sealed record ArchivedNode(NodeName Name, DateTimeOffset From, DateTimeOffset To, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs);
+
+/// <summary>A node's files, as an archive has them.</summary>
+/// <param name="Periods">Oldest first. There are several after a reinstallation or a gap.</param>
+/// <param name="Gaps">A clause for each time that is missing.</param>
+public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> Periods, ImmutableArray<string> Gaps)
+{
+    /// <summary>The last period's journal. The flow records of all periods are beside it.</summary>
+    public string Journal => Periods[^1].Journal;
+
+    /// <summary>Set if it ends before the range does, and the node's agent does not answer.</summary>
+    public DateTimeOffset? EndsAt { get; init; }
+
+    /// <summary>The gaps for a question that reads only <see cref="Journal"/>.</summary>
+    public IEnumerable<string> JournalGaps => Periods is not [.., var earlier, var last] ? Gaps : Gaps.Add(
+        $"its journal begins again at {Rfc3339TimeConverter.Text(last.From)}. For the time before, ask about "
+        + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at");
+}
+
+/// <summary>An unbroken part of a node's history.</summary>
+public sealed record RestoredPeriod(string Journal, DateTimeOffset From, DateTimeOffset To);
