@@ -26,7 +26,7 @@ else ifeq ($(ARCH),amd64)
 else
   $(error ARCH is "$(ARCH)", but the programs are built for amd64 and arm64 only)
 endif
-BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui
+BINARIES := $(OUT)/fabric-cni $(OUT)/fabric-node $(OUT)/fabric $(OUT)/fabric-ui $(OUT)/fabric-history
 
 # A project's sources, and its folders: a folder's time changes when a file in it is added or deleted.
 sources = $(shell find $(wildcard $(1)) -name bin -prune -o -name obj -prune -o \( -type d -o -name '*.cs' -o -name '*.csproj' -o -name '*.props' -o -name '*.txt' -o -name '*.mibc' -o -name '*.xml' -o -name '*.razor' -o -name '*.css' -o -name '*.js' \) -print)
@@ -60,7 +60,7 @@ node-deps:
 
 # The native compiler uses one processor most of the time, so the other programs and the targets in BESIDE_AGENT are built meanwhile.
 .PHONY: build
-build: ## Build out/fabric-cni, out/fabric-node, out/fabric and out/fabric-ui (ARCH=arm64: in out/arm64; NATIVE=0: a slower agent, sooner)
+build: ## Build out/fabric-cni, out/fabric-node, out/fabric, out/fabric-ui and out/fabric-history (ARCH=arm64: in out/arm64; NATIVE=0: a slower agent, sooner)
 	@$(if $(filter arm64,$(ARCH)),scripts/install-dependencies.sh arm64)
 	@$(MAKE) --no-print-directory -s $(OUT)/.agent-assemblies
 	@printf '%s\n' $(OUT)/fabric-node '$(filter-out %-node,$(BINARIES) $(BESIDE_AGENT))' | STEP_LINES=1 xargs -L 1 -P 2 $(MAKE) --no-print-directory -s
@@ -101,6 +101,10 @@ $(OUT)/fabric: $(call sources,src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Make
 $(OUT)/fabric-ui: $(call sources,src/Fabric.Ui src/Fabric.Cli $(SHARED)) $(COMMON) $(COMMIT) Makefile
 	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.Ui $(PUBLISH) -o $(OUT)/.fabric-ui
 	@install -m 755 $(OUT)/.fabric-ui/fabric-ui $@
+
+$(OUT)/fabric-history: $(call sources,src/Fabric.HistoryServer $(SHARED)) $(COMMON) $(COMMIT) Makefile
+	@$(STEP) 'building $@' $(DOTNET) publish src/Fabric.HistoryServer $(PUBLISH) -o $(OUT)/.fabric-history
+	@install -m 755 $(OUT)/.fabric-history/fabric-history $@
 
 test test-all: RunAnalyzers = true
 SELECTION = $(if $(FEATURE),--feature '$(FEATURE)') $(if $(FILTER),--filter '$(FILTER)') $(ONLY)

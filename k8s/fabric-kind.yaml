@@ -1782,8 +1782,8 @@ spec:
               conditions:
                 description: Ready, ClusterStore, AgentsReachable and Installed; and
                   while they apply, ClusterStoreRebuilt, OptionsAccepted, DirectRouting,
-                  BGPEstablished, Encrypted, DomainNames, ConnectionPressure, FlowsRefused
-                  and PodsLeftBehind.
+                  BGPEstablished, Encrypted, DomainNames, HistoryArchived, ConnectionPressure,
+                  FlowsRefused and PodsLeftBehind.
                 items:
                   properties:
                     lastTransitionTime:

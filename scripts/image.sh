@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 new_image fabric
 install_programs "$root"
-for program in fabric fabric-node; do ln -s "../lib/fabric/$program" "$root/usr/bin/$program"; done
+for program in fabric fabric-node fabric-history; do ln -s "../lib/fabric/$program" "$root/usr/bin/$program"; done
 
 # What the programs load by name (TLS, nftables), and what all are linked with. SQLite is in the programs.
 libraries=/usr/lib/$triplet
@@ -25,8 +25,8 @@ ln -s /etc/ssl/certs/ca-certificates.crt "$root/usr/lib/ssl/cert.pem"
 ln -s /etc/ssl/certs "$root/usr/lib/ssl/certs"
 taken+=("${authorities[0]#"$machine"}")
 
-assets=(src/Fabric.{Node,Cli,Ui}/obj/project.assets.json)
-if [ "$architecture" != amd64 ]; then assets=("$out"/.build/obj/Fabric.{Node,Cli,Ui}/project.assets.json); fi
+assets=(src/Fabric.{Node,Cli,Ui,HistoryServer}/obj/project.assets.json)
+if [ "$architecture" != amd64 ]; then assets=("$out"/.build/obj/Fabric.{Node,Cli,Ui,HistoryServer}/project.assets.json); fi
 {
   printf 'fabric fabric %s\ndotnet aspnetcore-runtime %s\n' "$version" "$framework"
   debian_packages

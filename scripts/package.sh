@@ -82,7 +82,7 @@ dotnet=$(dotnet_folder)
 gzip -n -9 <"$dotnet/ThirdPartyNotices.txt" >"$documents/dotnet-notices.txt.gz"
 
 # The packages of the libraries that the programs are linked with. packaging/control has those that they load by name.
-mapfile -t taken < <(libraries_of "$root"/usr/lib/fabric/{fabric-node,fabric,fabric-ui} "$runtime"/*.so)
+mapfile -t taken < <(libraries_of "$root"/usr/lib/fabric/{fabric-node,fabric,fabric-ui,fabric-history} "$runtime"/*.so)
 depends=$(debian_packages | cut -d' ' -f2 | paste -sd, | sed 's/,/, /g')
 sed -e "s/@VERSION@/$version-1/; s/@ARCHITECTURE@/$architecture/; s/@MAINTAINER@/$maintainer/; s/@DEPENDS@/$depends/" \
   -e "s/@SIZE@/$(du -sk --exclude=DEBIAN "$root" | cut -f1)/" packaging/control >"$root/DEBIAN/control"

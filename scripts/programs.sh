@@ -5,7 +5,7 @@
 install_programs() {
   local folder=$1/usr/lib/fabric
   mkdir -p "$folder"
-  install -m 755 "$out"/{fabric-node,fabric-cni,fabric,fabric-ui} "$folder/"
+  install -m 755 "$out"/{fabric-node,fabric-cni,fabric,fabric-ui,fabric-history} "$folder/"
   if [ "$architecture" = amd64 ]; then install_own_runtime "$folder/dotnet"; else install_other_runtime "$folder/dotnet"; fi
   runtime=$folder/dotnet/shared/Microsoft.NETCore.App/$framework
 }

@@ -13,6 +13,8 @@ internal static class Binaries
 
     public static string Cli => Existing("fabric");
 
+    public static string HistoryServer => Existing("fabric-history");
+
     public static bool HasCli => File.Exists(Path.Combine(Folder, "fabric"));
 
     /// <summary>Where Debian's containernetworking-plugins has the reference plugins.</summary>

@@ -1,3 +1,4 @@
+using Fabric.Archive;
 using Fabric.Bgp;
 using Fabric.Compatibility;
 using Fabric.Diagnosis;
@@ -29,6 +30,7 @@ public static class CliFeatures
         EncryptionFeature.ForCommandLine(),
         FlowRecordsFeature.ForCommandLine(),
         DiagnosisFeature.ForCommandLine(),
+        ArchiveFeature.ForCommandLine(),
         CompatibilityFeature.ForCommandLine(),
     ]);
 }

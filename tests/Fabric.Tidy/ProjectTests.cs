@@ -24,6 +24,7 @@ public sealed class ProjectTests
         ["Fabric.Node"] = ["Fabric.Agent", AllFeatures],
         ["Fabric.Cni"] = ["Fabric.Messages"],
         ["Fabric.Cli"] = ["Fabric.CommandLine", AllFeatures],
+        ["Fabric.HistoryServer"] = ["Fabric.Archive"],
         ["Fabric.Ui"] = ["Fabric.Cli"],
     };
 

@@ -164,3 +164,10 @@ groups:
         annotations:
           summary: "The routes or rules of encryption were missing on {{ $labels.instance }}. The agent has restored them."
           runbook_url: docs/guides/encryption.md#troubleshooting
+      - alert: FabricHistoryLags
+        expr: fabric_history_lag_seconds > 90
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history server lacks the newest history of {{ $labels.instance }}. fabric status there says why."
+          runbook_url: docs/guides/history-server.md#troubleshooting

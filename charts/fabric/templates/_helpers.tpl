@@ -5,6 +5,9 @@
 {{/* The agent's options as it reads them. Helm has parsed on and off as booleans, and all numbers as floats. */}}
 {{- define "fabric.options" -}}
 {{- $options := dict "install-cni-bin" "/opt/cni/bin" "install-cni-conf" "/etc/cni/net.d" "sysctl-dir" "/host/proc/sys" }}
+{{- if (.Values.history).enabled }}
+  {{- $_ := set $options "history-server" "service:fabric-system/fabric-history" }}
+{{- end }}
 {{- range $name, $value := .Values.options }}
   {{- if kindIs "bool" $value }}
     {{- $_ := set $options $name (ternary "on" "off" $value) }}

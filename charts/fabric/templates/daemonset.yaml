@@ -117,6 +117,9 @@ spec:
             {{- if .Values.etcd.secretName }}
             - {name: etcd, mountPath: /etc/fabric-etcd, readOnly: true}
             {{- end }}
+            {{- if (.Values.history).enabled }}
+            - {name: history, mountPath: /etc/fabric-history, readOnly: true}
+            {{- end }}
             {{- with .Values.agent.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -129,6 +132,11 @@ spec:
         {{- with .Values.etcd.secretName }}
         - name: etcd
           secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- if (.Values.history).enabled }}
+        # Optional, because the pod network must not wait for it.
+        - name: history
+          secret: {secretName: fabric-history-agent, optional: true}
         {{- end }}
         - name: config
           configMap: {name: fabric-node}

@@ -15,6 +15,12 @@ public sealed record AdminRequest(HttpContext Context, CancellationToken Aborted
     /// <summary>A parameter's value; null if it is missing, empty or repeated.</summary>
     public string? this[string name] => Query[name] is [{ Length: > 0 } text] ? text : null;
 
+    /// <returns>Null if the parameter is missing.</returns>
+    /// <exception cref="AdminException">Its value is not a time.</exception>
+    public DateTimeOffset? TimeOf(string name, DateTimeOffset now) => this[name] is not { } text ? null
+        : EventBound.TryParse(text, now, out var bound) && bound.Time is { } given ? given
+        : throw new AdminException(400, $"'{text}' is not a time", name, text, "a time, as for /v1/events");
+
     /// <exception cref="AdminException">The request has another parameter.</exception>
     public void AllowOnly(params ImmutableArray<string> known)
     {

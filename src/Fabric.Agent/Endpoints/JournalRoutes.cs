@@ -55,9 +55,7 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
     private async Task ExportAsync(AdminRequest request)
     {
         var (path, cancellationToken) = (reader.JournalPath, request.Aborted);
-        DateTimeOffset? since = request["since"] is not { } text ? null
-            : EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given
-            : throw new AdminException(400, $"'{text}' is not a time", "since", text, "a time, as for /v1/events");
+        var since = request.TimeOf("since", time.GetUtcNow());
         await _copying.WaitAsync(cancellationToken);
         var bundle = $"{path}.sent{JournalBundle.Extension}";
         try

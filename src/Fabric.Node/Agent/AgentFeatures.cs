@@ -5,6 +5,7 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
+using Fabric.Archive.Agent;
 using Fabric.Bgp.Agent;
 using Fabric.Compatibility.Agent;
 using Fabric.Diagnosis.Agent;
@@ -38,6 +39,7 @@ public static class AgentFeatures
         EncryptionAgentFeature.ForAgent(),
         FlowRecordsAgentFeature.ForAgent(),
         DiagnosisAgentFeature.ForAgent(),
+        ArchiveAgentFeature.ForAgent(),
         CompatibilityAgentFeature.ForAgent(),
     ]);
 

@@ -8,7 +8,7 @@ internal static partial class MetricReference
 {
     public static string Generate()
     {
-        var source = string.Concat(((string[])["Fabric.Agent", "Fabric.Node", "Features"])
+        var source = string.Concat(((string[])["Fabric.Agent", "Fabric.Node", "Fabric.HistoryServer", "Features"])
             .SelectMany(folder => Directory.GetFiles(Path.Combine(LabCheckout.Root, "src", folder), "*.cs", SearchOption.AllDirectories))
                 .Select(File.ReadAllText));
         var metrics = Declaration().Matches(source).OrderBy(metric => metric.Groups["name"].Value, StringComparer.Ordinal).ToList();
@@ -23,7 +23,7 @@ internal static partial class MetricReference
         }));
     }
 
-    [GeneratedRegex("""(?<method>Set|Counter|Histogram)\(\s*"(?<name>(fabric|process)_\w+)",\s*"(?<help>[^"]+)"(,\s*\[?"(?<label>\w+)")*""")]
+    [GeneratedRegex("""(?<method>Set|Gauge|Counter|Histogram)\(\s*"(?<name>(fabric|process)_\w+)",\s*"(?<help>[^"]+)"(,\s*\[?"(?<label>\w+)")*""")]
     private static partial Regex Declaration();
 
     [GeneratedRegex("""(?<=")(fabric|process)_\w+(?=")""")]

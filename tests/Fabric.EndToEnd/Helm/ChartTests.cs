@@ -14,6 +14,7 @@ public sealed class ChartTests
         etcd: {secretName: etcd}
         agent: {podLabels: {team: net}, podAnnotations: {a: b}, updateStrategy: {type: OnDelete}}
         ovs: {enabled: true, userspaceUnderlay: true, updateStrategy: {type: RollingUpdate}}
+        history: {enabled: true, createCertificates: false, replicas: 2, s3: {url: "s3://a/b", endpoint: "https://s3.example", secretName: s, caConfigMap: c}}
         crds: {ovn4nfv: true}
         monitoring: {labels: {a: b}, podMonitor: {enabled: true}, alerts: {enabled: true, manualUrl: "https://git.example/"}, dashboard: {enabled: true}}
         """;
@@ -50,6 +51,9 @@ public sealed class ChartTests
     [InlineData("options: {overlai: gre}", "overlai")]
     [InlineData("options: {overlay: ipip}", "/options/overlay")]
     [InlineData("options: {state-dir: /tmp}", "state-dir")]
+    [InlineData("history: {enabled: true, replicas: 2}", "set history.s3.url")]
+    [InlineData("history: {enabled: true, s3: {url: 's3://a'}}", "needs history.s3.secretName")]
+    [InlineData("history: {size: 16Gi}", "/history/size")]
     [InlineData("imag: {tag: a}", "imag")]
     [InlineData("options: {services: all}", "set apiServer.host")]
     [InlineData("options: {health-address: off}", "the kubelet's probes need it")]

@@ -17,6 +17,8 @@ internal static class Shipped
 
     public static string Tool { get; } = Path.Combine(LabCheckout.Out, "fabric");
 
+    public static string HistoryServer { get; } = Path.Combine(LabCheckout.Out, "fabric-history");
+
     public static string AgentImage { get; } = Path.Combine(LabCheckout.Out, "fabric-image.tar");
 
     public static string OvsImage { get; } = Path.Combine(LabCheckout.Out, "fabric-ovs-image.tar");

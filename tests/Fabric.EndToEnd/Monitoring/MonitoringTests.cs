@@ -59,7 +59,9 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         await WithPoliciesAsync();
         LeaveAnAddressUnannounced();
 
+        lab.First.Options["history-server"] = "https://127.0.0.1";
         await RefuseFlowRecordsAsync();
+        MustFire("FabricHistoryLags");
         lab.First.Ovs.Ofctl("-O", "OpenFlow15", "add-flow", EndToEndNode.BridgeName, "table=110,priority=999,ip,nw_dst=192.0.2.1,actions=drop");
         MustFire("FabricFlowDrift");
         StoreRecovery.DeleteSqlite(lab);

@@ -65,7 +65,8 @@ internal enum Needs
     EarlierAgents = 128,
     Arm64 = 256,
     Browser = 512,
-    Programs = Plugin | Agent | Cli,
+    HistoryServer = 1024,
+    Programs = Plugin | Agent | Cli | HistoryServer,
 }
 
 /// <summary>The kinds of part that don't wait for each other. The values are their priorities for nice(1).</summary>

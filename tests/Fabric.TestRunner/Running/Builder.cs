@@ -14,6 +14,7 @@ internal sealed class Builder(Checkout checkout, string resultFolder, bool isNat
         (Needs.Agent, "the agent", 9, Make("out/fabric-node")),
         (Needs.Cli, "the CLI", 2, Make("out/fabric")),
         (Needs.Ui, "the web UI", 2, Make("out/fabric-ui")),
+        (Needs.HistoryServer, "the history server", 1, Make("out/fabric-history")),
         (Needs.Images, "the images", 3, Make("out/.test-images")),
         (Needs.Package, "the package", 2, Make("out/.test-package")),
         (Needs.EarlierAgents, "the earlier agents", 10, [Machine.Script("earlier-agents.sh")]),

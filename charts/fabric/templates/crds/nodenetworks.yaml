@@ -99,7 +99,7 @@ spec:
                   x-kubernetes-list-map-keys: [type]
                   description: >-
                     Ready, ClusterStore, AgentsReachable and Installed; and while they apply, ClusterStoreRebuilt, OptionsAccepted,
-                    DirectRouting, BGPEstablished, Encrypted, DomainNames, ConnectionPressure, FlowsRefused and PodsLeftBehind.
+                    DirectRouting, BGPEstablished, Encrypted, DomainNames, HistoryArchived, ConnectionPressure, FlowsRefused and PodsLeftBehind.
                   items:
                     type: object
                     required: [type, status]

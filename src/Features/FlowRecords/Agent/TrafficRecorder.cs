@@ -27,6 +27,9 @@ public interface ITrafficFile
     /// <summary>Stores everything up to now.</summary>
     /// <returns>The file's path.</returns>
     Task<string> FlushAsync(CancellationToken cancellationToken);
+
+    /// <summary>Stores what has been collected so far, without listing the open connections. The next periodic write is postponed.</summary>
+    Task StoreAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>Keeps the node's flow records: collects connections, names them, and passes the sums to the store and the listeners.</summary>
@@ -106,6 +109,12 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     {
         await StepAsync(isQuery: true, cancellationToken);
         return _store.Path;
+    }
+
+    public Task StoreAsync(CancellationToken cancellationToken)
+    {
+        _flushed = null;
+        return StepAsync(isQuery: false, CancellationToken.None).WaitAsync(cancellationToken);
     }
 
     /// <summary>Stores everything up to now, and reads the last day's connections off the event loop.</summary>

@@ -16,7 +16,7 @@ public static class AttemptReader
     private const int MaxBuckets = 50_000;
 
     /// <summary>An attempt is stored when its outcome is known, at most this many seconds after it began.</summary>
-    private const long MaxDelay = 180;
+    internal const long MaxDelay = 180;
 
     /// <returns>The flows, and the time before which attempts were left out because there are too many.</returns>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>

@@ -4,7 +4,7 @@ using Fabric.EndToEnd.Model;
 namespace Fabric.EndToEnd.Incidents;
 
 /// <summary>Two nodes, of which the second has kube-proxy, with an external server and pools of virtual IPs.</summary>
-public sealed class IncidentLab : DomainLab
+public class IncidentLab : DomainLab
 {
     private EchoServer? _server;
 

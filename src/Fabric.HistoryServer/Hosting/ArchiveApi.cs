@@ -1,0 +1,111 @@
+using System.Net;
+using System.Text.Json.Serialization.Metadata;
+using System.Threading.RateLimiting;
+using Fabric.Archive;
+using Fabric.Messages;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Serves <see cref="ArchiveRoutes"/> to authenticated agents.</summary>
+internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance, ServerMetrics metrics,
+    TimeProvider time, ILogger<ArchiveApi> log) : IDisposable
+{
+    /// <summary>An upload takes a permit for each begun MiB, which bounds their memory.</summary>
+    private readonly ConcurrencyLimiter _uploads = new(new ConcurrencyLimiterOptions { PermitLimit = 2 * (Segment.MaxBytes >> 20), QueueLimit = 2000 });
+
+    /// <summary>Separate, so that questions are answered while all nodes catch up.</summary>
+    private readonly ConcurrencyLimiter _reads = new(new ConcurrencyLimiterOptions { PermitLimit = 8, QueueLimit = 256 });
+
+    /// <summary>While the storage fails, every agent's upload does.</summary>
+    private readonly FixedWindowRateLimiter _warnings = new(new FixedWindowRateLimiterOptions { PermitLimit = 5, Window = TimeSpan.FromMinutes(1) });
+
+    public async Task HandleAsync(HttpContext context)
+    {
+        var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));
+        try
+        {
+            if (isUpload && request.ContentLength is null or > Segment.MaxBytes)
+                throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"a segment needs a Content-Length of at most {Segment.MaxBytes >> 20} MiB");
+            var limiter = isUpload || request.Path == ArchiveRoutes.Position ? _uploads : _reads;
+            using var lease = await limiter.AcquireAsync(isUpload ? (int)(request.ContentLength!.Value >> 20) + 1 : 1, context.RequestAborted);
+            if (!lease.IsAcquired)
+                throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "it is overloaded; if that lasts, add replicas");
+            await DispatchAsync(context, context.RequestAborted);
+        }
+        catch (ArchiveException e)
+        {
+            context.Response.StatusCode = (int)e.Status;
+            if (e.Status >= HttpStatusCode.InternalServerError && _warnings.AttemptAcquire().IsAcquired)
+                RequestFailed(e.Message);
+            await context.Response.WriteAsJsonAsync(new AdminError(e.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
+        }
+        metrics.Answered(isUpload, context.Response.StatusCode);
+    }
+
+    public void Dispose()
+    {
+        _uploads.Dispose();
+        _reads.Dispose();
+        _warnings.Dispose();
+    }
+
+    private static ArchiveException Invalid(HttpRequest request, string name, string expected) =>
+        new(HttpStatusCode.BadRequest, $"{name} '{request.Query[name]}' must be {expected}");
+
+    private static NodeName NodeIn(HttpRequest request) =>
+        NodeName.TryParse($"{request.Query["node"]}", null, out var node) ? node : throw Invalid(request, "node", "a node's name");
+
+    private static string PrefixIn(HttpRequest request) => $"{request.Query["prefix"]}" is var prefix && IndexTerms.IsValid(prefix)
+        ? prefix
+        : throw Invalid(request, "prefix", "pods/NAMESPACE/NAME or addresses/ADDRESS, with _ for each dot and colon");
+
+    private DateTimeOffset? TimeIn(HttpRequest request, string name) => $"{request.Query[name]}" is not { Length: > 0 } text ? null
+        : EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given : throw Invalid(request, name, "a time");
+
+    private Task DispatchAsync(HttpContext context, CancellationToken cancellationToken)
+    {
+        var (request, json) = (context.Request, ArchiveJson.Default);
+        var (since, until) = (TimeIn(request, "since"), TimeIn(request, "until"));
+        return (request.Method, request.Path.Value) switch
+        {
+            ("PUT", ArchiveRoutes.Segment) => ReceiveAsync(request, cancellationToken),
+            ("GET", ArchiveRoutes.Segment) => SendAsync(context, cancellationToken),
+            ("GET", ArchiveRoutes.Position) => WriteAsync(receiver.ReadPositionAsync(NodeIn(request), cancellationToken), json.UploadPosition),
+            ("GET", ArchiveRoutes.Nodes) => WriteAsync(catalog.ListNodesAsync(since, until, cancellationToken), json.NodeList),
+            ("GET", ArchiveRoutes.Segments) => WriteAsync(catalog.ListAsync(NodeIn(request), since, until, cancellationToken), json.SegmentList),
+            ("GET", ArchiveRoutes.Index) => WriteAsync(index.SearchAsync(PrefixIn(request), since, until, cancellationToken), json.NodeList),
+            _ => throw new ArchiveException(HttpStatusCode.NotFound, $"it has no route {request.Method} {request.Path}; use the agents' version"),
+        };
+
+        async Task WriteAsync<T>(Task<T> answer, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await answer, type, null, cancellationToken);
+    }
+
+    private async Task ReceiveAsync(HttpRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var bytes = new byte[request.ContentLength!.Value];
+            await request.Body.ReadExactlyAsync(bytes, cancellationToken);
+            var segment = Segment.Parse(bytes);
+            await receiver.StoreAsync(segment, cancellationToken);
+            maintenance.Stored(segment.Id);
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException)
+        {
+            throw new ArchiveException(HttpStatusCode.BadRequest, $"the segment is refused: {e.Message}", e);
+        }
+    }
+
+    private async Task SendAsync(HttpContext context, CancellationToken cancellationToken)
+    {
+        var id = SegmentId.Parse($"{context.Request.Query["key"]}") ?? throw Invalid(context.Request, "key", "a segment's key");
+        var bytes = await catalog.ReadAsync(id, cancellationToken) ?? throw new ArchiveException(HttpStatusCode.NotFound, $"{id.Key} does not exist");
+        (context.Response.ContentType, context.Response.ContentLength) = ("application/octet-stream", bytes.Length);
+        await context.Response.Body.WriteAsync(bytes, cancellationToken);
+    }
+
+    [LoggerMessage(1, LogLevel.Warning, "a request failed: {Reason}")]
+    private partial void RequestFailed(string reason);
+}

@@ -1,0 +1,1 @@
+return await new Fabric.HistoryServer.ServerCommand().RunAsync(args);

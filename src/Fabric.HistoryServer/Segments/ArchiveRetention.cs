@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Fabric.Actors;
+using Fabric.Archive;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Deletes the oldest hours of all nodes to keep the archive within its age and size. Every replica does that, with the same result.</summary>
+internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalog, NodeIndex index, Retention limits, TimeProvider time)
+{
+    /// <summary>A file takes whole blocks.</summary>
+    private const int BlockBytes = 4096;
+
+    /// <summary>So many older hours are measured again in each round, for what other replicas have added there.</summary>
+    private const int HoursPerRound = 8;
+
+    private readonly ConcurrentDictionary<DateTimeOffset, Usage> _hours = [];
+    private long _deletedBeforeTicks;
+    private volatile bool _isFull;
+
+    public long UsedBytes => _hours.Values.Sum(hour => hour.Bytes);
+
+    public DateTimeOffset? Oldest => _hours.Where(hour => hour.Value.Bytes > 0).Min(hour => (DateTimeOffset?)hour.Key);
+
+    public DateTimeOffset AcceptsSince =>
+        new(Math.Max(SegmentId.HourOf(time.GetUtcNow() - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
+
+    /// <exception cref="ArchiveException">The segment would be deleted at once, or the newest hour alone exceeds the size.</exception>
+    public void DemandRoom(SegmentId id)
+    {
+        if (id.To <= AcceptsSince)
+            throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive keeps");
+        if (_isFull)
+            throw new ArchiveException(HttpStatusCode.InsufficientStorage, $"one hour takes more than {limits.SizeBytes >> 20} MiB: raise its --size");
+    }
+
+    public void Added(SegmentId id, long bytes) =>
+        _hours.AddOrUpdate(SegmentId.HourOf(id.From), new Usage(bytes, null), (_, before) => new Usage(before.Bytes + bytes, null));
+
+    public async Task EnforceAsync(CancellationToken cancellationToken)
+    {
+        var (hours, current) = (await catalog.HoursAsync(null, null, cancellationToken), SegmentId.HourOf(time.GetUtcNow()));
+        foreach (var gone in _hours.Keys.Except(hours))
+            _hours.TryRemove(gone, out _);
+        var changed = hours.Where(hour => hour >= current.AddHours(-1) || _hours.GetValueOrDefault(hour)?.MeasuredAt is null);
+        foreach (var hour in changed.Union(hours.OrderBy(hour => _hours.GetValueOrDefault(hour)?.MeasuredAt).Take(HoursPerRound)).ToList())
+        {
+            var segments = await catalog.ListHourAsync(null, hour, cancellationToken);
+            _hours[hour] = new Usage(segments.Sum(segment => (segment.SizeBytes + BlockBytes - 1) / BlockBytes * BlockBytes), time.GetUtcNow());
+        }
+        foreach (var hour in hours.TakeWhile(hour => hour < current && (hour < AcceptsSince || UsedBytes > limits.SizeBytes)))
+        {
+            Volatile.Write(ref _deletedBeforeTicks, Math.Max(_deletedBeforeTicks, hour.AddHours(1).UtcTicks));
+            await store.DeleteFolderAsync(SegmentId.FolderOf(hour), cancellationToken);
+            _hours.TryRemove(hour, out _);
+        }
+        _isFull = UsedBytes > limits.SizeBytes;
+        await index.DeleteBeforeAsync(AcceptsSince, cancellationToken);
+    }
+
+    /// <param name="MeasuredAt">Null if it has changed since.</param>
+    private sealed record Usage(long Bytes, DateTimeOffset? MeasuredAt);
+}

@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using Fabric.Archive;
+using Fabric.Messages;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Finds and reads segments. It knows only what the storage lists, so all replicas give the same answers.</summary>
+internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : ISegmentSource
+{
+    /// <summary>The requests that one operation sends to the storage at a time.</summary>
+    public const int Parallelism = 16;
+
+    /// <summary>For a shorter range, trying each hour is cheaper than listing those that exist.</summary>
+    private static readonly TimeSpan s_shortRange = TimeSpan.FromDays(1);
+
+    /// <summary>Oldest first, without the segments that another one covers.</summary>
+    public static List<StoredSegment> WithoutCovered(IEnumerable<StoredSegment> segments)
+    {
+        var kept = new List<StoredSegment>();
+        foreach (var segment in segments.OrderBy(s => (s.Id.Series, s.Id.From)).ThenByDescending(s => s.Id.To))
+        {
+            if (kept is not [.., var last] || !last.Id.Covers(segment.Id))
+                kept.Add(segment);
+        }
+        return kept;
+    }
+
+    public static async Task<List<TResult>> CollectAsync<T, TResult>(IEnumerable<T> items, Func<T, Task<List<TResult>>> read)
+    {
+        var all = new ConcurrentBag<List<TResult>>();
+        await Parallel.ForEachAsync(items, new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (item, _) => all.Add(await read(item)));
+        return [.. all.SelectMany(part => part)];
+    }
+
+    /// <summary>The hours that may have segments, oldest first.</summary>
+    public async Task<List<DateTimeOffset>> HoursAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
+    {
+        var (first, last) = (SegmentId.HourOf(since ?? default), until ?? time.GetUtcNow() + SegmentReceiver.MaxClockSkew);
+        var hours = last - first <= s_shortRange
+            ? Enumerable.Range(0, Math.Max(0, (int)(last - first).TotalHours + 1)).Select(n => first.AddHours(n))
+            : (await store.ListFoldersAsync(SegmentId.Folder, cancellationToken)).Select(SegmentId.ParseHour).OfType<DateTimeOffset>();
+        return [.. hours.Where(hour => hour >= first && hour <= last).Order()];
+    }
+
+    public async Task<NodeList> ListNodesAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
+    {
+        var names = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var hours in (await HoursAsync(since, until, cancellationToken)).Chunk(Parallelism))
+            names.UnionWith(await CollectAsync(hours, hour => store.ListFoldersAsync(SegmentId.FolderOf(hour), cancellationToken)));
+        return new NodeList([.. names.Where(name => NodeName.Fault(name) is null).Select(name => new NodeName(name))]);
+    }
+
+    public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
+    {
+        var all = await CollectAsync(await HoursAsync(since, until, cancellationToken), hour => ListHourAsync(node, hour, cancellationToken));
+        var segments = WithoutCovered(all.Where(segment => !(segment.Id.From > until)));
+        foreach (var newest in segments.AsEnumerable().Reverse())
+        {
+            if (await TryReadAsync(newest.Id, cancellationToken) is { } intact)
+                return new SegmentList([.. segments], intact.Header.Identity);
+        }
+        return new SegmentList([.. segments], null);
+    }
+
+    /// <summary>All segments of an hour, also the covered ones.</summary>
+    /// <param name="node">Null for all.</param>
+    public async Task<List<StoredSegment>> ListHourAsync(NodeName? node, DateTimeOffset hour, CancellationToken cancellationToken) =>
+    [
+        .. from found in await store.ListAsync(SegmentId.FolderOf(hour) + (node is null ? "" : $"{node}/"), cancellationToken)
+           let id = SegmentId.Parse(found.Key)
+           where id is not null
+           select new StoredSegment(id, found.SizeBytes),
+    ];
+
+    /// <returns>Null if the node has none.</returns>
+    public async Task<SegmentId?> FindLastAsync(NodeName node, CancellationToken cancellationToken)
+    {
+        var hours = await HoursAsync(null, null, cancellationToken);
+        hours.Reverse();
+        // Nearly every node is found in the newest two.
+        foreach (var batch in hours.Skip(2).Chunk(Parallelism).Prepend([.. hours.Take(2)]))
+        {
+            if ((await CollectAsync(batch, hour => ListHourAsync(node, hour, cancellationToken))).MaxBy(segment => segment.Id.To) is { } last)
+                return last.Id;
+        }
+        return null;
+    }
+
+    public Task<byte[]?> ReadAsync(SegmentId id, CancellationToken cancellationToken) => store.GetAsync(id.Key, cancellationToken);
+
+    /// <returns>Null if it is gone or damaged.</returns>
+    public async Task<Segment?> TryReadAsync(SegmentId id, CancellationToken cancellationToken) =>
+        await ReadAsync(id, cancellationToken) is { } bytes ? Segment.TryParse(id, bytes, out _) : null;
+}

@@ -1,0 +1,44 @@
+using Fabric.Archive;
+using Fabric.Messages;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Joins a node's small segments of one hour, so that a question reads few objects.</summary>
+/// <remarks>
+/// It writes the result before it deletes the parts, and deletes only what a stored segment covers. So it may be killed at any step, and two replicas may
+/// merge the same hour.
+/// </remarks>
+internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
+{
+    private static readonly TimeSpan s_interval = TimeSpan.FromMinutes(5);
+
+    /// <summary>Whether a merge is due after an upload. The series' start spreads the nodes over the interval.</summary>
+    public static bool IsDue(SegmentId id) =>
+        id.To == SegmentId.HourOf(id.To) || (long)((id.From - id.Series) / s_interval) != (long)((id.To - id.Series) / s_interval);
+
+    /// <exception cref="InvalidDataException">A segment has an invalid record.</exception>
+    public async Task MergeAsync(NodeName node, DateTimeOffset hour, CancellationToken cancellationToken)
+    {
+        var (all, run) = (await catalog.ListHourAsync(node, hour, cancellationToken), new List<Segment>());
+        foreach (var (id, size) in SegmentCatalog.WithoutCovered(all))
+        {
+            if (run is [.., var last] && (!id.Follows(last.Id) || run.Sum(part => part.Bytes.Length) + size > Segment.MaxBytes / 2))
+                await ReplaceAsync(run, all, cancellationToken);
+            // A damaged one stays, so that answers can name it.
+            if (await catalog.TryReadAsync(id, cancellationToken) is { } segment)
+                run.Add(segment);
+        }
+        await ReplaceAsync(run, all, cancellationToken);
+    }
+
+    private async Task ReplaceAsync(List<Segment> run, List<StoredSegment> all, CancellationToken cancellationToken)
+    {
+        if (run.Count == 0)
+            return;
+        var whole = run is [var only] ? only : Segment.Merge(run);
+        if (run.Count > 1)
+            await store.PutAsync(whole.Id.Key, whole.Bytes, cancellationToken);
+        await store.DeleteAsync(all.Select(part => part.Id).Where(id => id != whole.Id && whole.Id.Covers(id)).Select(id => id.Key), cancellationToken);
+        run.Clear();
+    }
+}

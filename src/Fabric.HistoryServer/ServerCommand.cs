@@ -1,0 +1,112 @@
+using System.CommandLine;
+using System.Net;
+using System.Net.Sockets;
+using Amazon.Runtime;
+using Fabric.Actors;
+using Fabric.Archive;
+using Fabric.CommandLine;
+using Fabric.Messages;
+using Microsoft.Extensions.Hosting;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>The command line of <c>fabric-history</c>.</summary>
+internal sealed class ServerCommand
+{
+    private const string Description = """
+        Keeps the journals and flow records of all nodes, also after the nodes are gone. Agents upload to it with --history-server.
+
+        Examples:
+          fabric-history --storage /var/lib/fabric-history --retention 90d --size 50GiB
+          AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… fabric-history --storage s3://history/prod --s3-endpoint https://s3.example.org
+        """;
+
+    private readonly Option<string> _storage = Text("--storage", "DIR|s3://BUCKET[/PREFIX]", "Where the history is kept", "/var/lib/fabric-history");
+    private readonly Option<string> _endpoint = Text("--s3-endpoint", "URL", "The server of the bucket, if it is not Amazon's", "");
+    private readonly Option<string> _region = Text("--s3-region", "NAME", "The region of the bucket", "us-east-1");
+    private readonly Option<string> _retention = Text("--retention", "TIME", "How long the history is kept", "30d");
+    private readonly Option<string> _size = Text("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
+    private readonly Option<string> _tls = Text("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
+    private readonly Option<string> _address = Text("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
+    private readonly Option<string> _metrics = Text("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
+
+    public async Task<int> RunAsync(string[] args)
+    {
+        var reindex = new Command("reindex", "Rebuilds the index of pods and addresses from the segments. The server may run meanwhile.");
+        var root = new RootCommand(Description) { _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics, reindex };
+        _storage.Recursive = _endpoint.Recursive = _region.Recursive = true;
+        root.SetAction(ServeAsync);
+        reindex.SetAction(ReindexAsync);
+        try
+        {
+            return await root.Parse(args).InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
+        }
+        catch (Exception e) when (e is CommandException or ArchiveException or IOException or SocketException)
+        {
+            await Console.Error.WriteLineAsync($"fabric-history: {e.Message}");
+            return (e as CommandException)?.ExitCode ?? ExitCode.Wrong;
+        }
+    }
+
+    private static Option<string> Text(string name, string value, string description, string fallback) =>
+        new(name) { HelpName = value, Description = description, DefaultValueFactory = _ => fallback };
+
+    private static CommandException Invalid(ParseResult parsed, Option<string> option, string expected) =>
+        new(ExitCode.Usage, $"{option.Name} '{parsed.GetValue(option)}' must be {expected}");
+
+    private static IPEndPoint AddressIn(ParseResult parsed, Option<string> option)
+    {
+        var (text, any) = (parsed.GetRequiredValue(option), Socket.OSSupportsIPv6 ? "[::]" : "0.0.0.0");
+        return IPEndPoint.TryParse(text.StartsWith(':') ? any + text : text, out var address) && address.Port > 0
+            ? address
+            : throw Invalid(parsed, option, "IP:PORT, [IPv6]:PORT or :PORT");
+    }
+
+    /// <summary>The SDK's default would go on to the instance metadata service, and use the node's role.</summary>
+    private static EnvironmentVariablesAWSCredentials ReadCredentials()
+    {
+        try
+        {
+            return new EnvironmentVariablesAWSCredentials();
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new CommandException(ExitCode.Usage, "S3 needs the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", e);
+        }
+    }
+
+    private async Task ServeAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        if (!Retention.TryParseAge(parsed.GetRequiredValue(_retention), out var age) || age < TimeSpan.FromHours(1) || age > TimeSpan.FromDays(3650))
+            throw Invalid(parsed, _retention, $"{Retention.AgeRule}, from an hour to ten years");
+        if (!Retention.TryParseSize(parsed.GetRequiredValue(_size), out var size) || size < 1 << 20)
+            throw Invalid(parsed, _size, $"{Retention.SizeRule}, and at least 1MiB");
+        var options = new ServerOptions(AddressIn(parsed, _address), AddressIn(parsed, _metrics), parsed.GetRequiredValue(_tls), new Retention(age, size));
+        using var store = OpenStore(parsed);
+        await using var server = ServerHost.Build(options, store, TimeProvider.System);
+        await server.StartAsync(cancellationToken);
+        Console.WriteLine($"fabric-history {ThisVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
+        await server.WaitForShutdownAsync(cancellationToken);
+    }
+
+    private async Task ReindexAsync(ParseResult parsed, CancellationToken cancellationToken)
+    {
+        using var store = OpenStore(parsed);
+        await new NodeIndex(store).RebuildAsync(
+            new SegmentCatalog(store, TimeProvider.System), hour => Console.WriteLine($"indexed {SegmentId.FolderOf(hour)}"), cancellationToken);
+    }
+
+    private IObjectStore OpenStore(ParseResult parsed)
+    {
+        var (text, server) = (parsed.GetRequiredValue(_storage), parsed.GetRequiredValue(_endpoint));
+        if (text.Length > 0 && !text.Contains("://", StringComparison.Ordinal))
+            return new VolumeStore(Path.GetFullPath(text));
+        // These messages don't repeat the URL, which may have a password.
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var location) || location is not { Scheme: "s3", Host.Length: > 0, UserInfo: "", Query: "" })
+            throw new CommandException(ExitCode.Usage, $"{_storage.Name} must be a folder or s3://BUCKET[/PREFIX], without credentials");
+        Uri? endpoint = null;
+        if (server.Length > 0 && (!Uri.TryCreate(server, UriKind.Absolute, out endpoint) || endpoint is not { Scheme: "http" or "https", UserInfo: "" }))
+            throw new CommandException(ExitCode.Usage, $"{_endpoint.Name} must be an http or https URL, without credentials");
+        return new S3Store(location, endpoint, parsed.GetRequiredValue(_region), ReadCredentials());
+    }
+}

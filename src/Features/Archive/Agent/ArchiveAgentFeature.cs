@@ -1,0 +1,30 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Agent.Features;
+using Fabric.Agent.Options;
+using Fabric.Messages;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Fabric.Archive.Agent;
+
+/// <summary>Copies the node's history to the history server, and lets commands read it there. Forwarding never depends on it.</summary>
+public sealed class ArchiveAgentFeature : AgentFeature
+{
+    public override IEnumerable<OptionSpec> Options => ArchiveOptions.Specs;
+
+    public static IContribution[] ForAgent() => [new ArchiveAgentFeature()];
+
+    public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => options.With(ArchiveOptions.Read(options, values));
+
+    public override void AddHostServices(IServiceCollection services, NodeOptions options)
+    {
+        // Commands tell from the missing routes that there is no server.
+        if (options.Of<ArchiveOptions>() is not { IsOn: true } archive)
+            return;
+        if (archive.Service is { } service)
+            services.AddPart(s => s.Make<ServerAddress>(service));
+        services.AddSingleton(archive).AddSingleton(s => new ServerConnection(archive, s.GetService<ServerAddress>()))
+            .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
+            .AddSingleton<IAdminRoutes, ArchiveProxy>();
+    }
+}

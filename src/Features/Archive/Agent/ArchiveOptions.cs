@@ -1,0 +1,41 @@
+using Fabric.Agent.Options;
+using Fabric.Kubernetes;
+
+namespace Fabric.Archive.Agent;
+
+/// <param name="Url">Null if <paramref name="Service"/> names the server, or if there is none.</param>
+public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFolder, TimeSpan Interval)
+{
+    private const string Server = "history-server", ServicePrefix = "service:";
+
+    public static OptionSpec[] Specs =>
+    [
+        new("history-server", "URL", "The history server to copy journals and flow records to: https://HOST[:PORT], or service:NAMESPACE/NAME.", ""),
+        new("history-tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key for the history server.", "/etc/fabric-history"),
+        new("history-interval", "TIME", "The time between uploads to the history server. A node that dies loses about this much.", "10s"),
+    ];
+
+    public bool IsOn => Url is not null || Service is not null;
+
+    internal static ArchiveOptions Read(NodeOptions node, OptionValues values)
+    {
+        var text = values.Raw.Text(Server)!;
+        var options = new ArchiveOptions(
+            null, null, values.AbsolutePath("history-tls-dir"), values.Duration("history-interval", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)));
+        if (text.StartsWith(ServicePrefix, StringComparison.Ordinal) && text[ServicePrefix.Length..].Split('/') is [{ Length: > 0 } ns, { Length: > 0 } name])
+        {
+            values.FailWithoutKubernetes(node, Server, "a Service is an object of Kubernetes");
+            return options with { Service = new ObjectKey(ns, name) };
+        }
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "https", PathAndQuery: "/", UserInfo: "" })
+        {
+            var hasPort = text.TrimEnd('/').EndsWith($":{url.Port}", StringComparison.Ordinal);
+            return options with { Url = hasPort ? url : new UriBuilder(url) { Port = ArchiveRoutes.DefaultPort }.Uri };
+        }
+        if (text.Length > 0)
+            values.Fail(Server, "it must be https://HOST[:PORT] without a path or a password, or service:NAMESPACE/NAME");
+        return options;
+    }
+
+    public override string ToString() => Url?.Authority ?? $"Service {Service}";
+}

@@ -1,0 +1,99 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text.Json;
+using Fabric.Messages;
+
+namespace Fabric.Archive.Agent;
+
+/// <summary>The agent's connections to the history server. Thread-safe.</summary>
+internal sealed class ServerConnection : IDisposable
+{
+    /// <summary>Short, because a question about a failing network waits for it.</summary>
+    private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>New connections spread over new replicas, and use renewed certificates.</summary>
+    private static readonly TimeSpan s_connectionLifetime = TimeSpan.FromMinutes(10);
+
+    private readonly ArchiveOptions _options;
+    private readonly ServerAddress? _service;
+    private readonly HttpClient _http;
+
+    /// <param name="service">Null if the options have a URL.</param>
+    public ServerConnection(ArchiveOptions options, ServerAddress? service)
+    {
+        (_options, _service) = (options, service);
+        var handler = new SocketsHttpHandler
+        {
+            ConnectCallback = (_, token) => ConnectAsync(token), PooledConnectionLifetime = s_connectionLifetime, UseProxy = false, AllowAutoRedirect = false,
+        };
+        _http = new HttpClient(handler)
+        {
+            BaseAddress = new Uri($"https://{ArchiveTls.ServerName}"), Timeout = s_requestTimeout, MaxResponseContentBufferSize = Segment.MaxBytes,
+        };
+    }
+
+    /// <param name="body">Null for a GET, otherwise it is a PUT.</param>
+    /// <exception cref="ArchiveException">The server can't be reached, or refuses the request.</exception>
+    public async Task<byte[]> SendAsync(string path, byte[]? body, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Put, path);
+            request.Content = body is null ? null : new ByteArrayContent(body);
+            using var response = await _http.SendAsync(request, cancellationToken);
+            var answer = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+            return response.IsSuccessStatusCode ? answer
+                : throw new ArchiveException(response.StatusCode, $"the history server answers: {ErrorIn(answer) ?? response.ReasonPhrase}");
+        }
+        catch (Exception e) when (e is HttpRequestException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ReasonOf(e)}", e);
+        }
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private static string ReasonOf(Exception failure) => failure switch
+    {
+        OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
+        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closes the connection, as it does for an untrusted certificate",
+        _ => (failure.InnerException ?? failure).Message,
+    };
+
+    private static string? ErrorIn(byte[] answer)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(answer, AdminJson.Default.AdminError)?.Error;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The handler takes the stream as it is, so each connection can read the certificates again.</summary>
+    private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
+    {
+        var host = _options.Url?.IdnHost ?? _service?.ClusterIp ?? throw new IOException("that Service does not exist, or has no ClusterIP");
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(s_connectTimeout);
+            await socket.ConnectAsync(host, _options.Url?.Port ?? ArchiveRoutes.DefaultPort, timeout.Token);
+            timeout.CancelAfter(s_requestTimeout);
+            var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
+            await stream.AuthenticateAsClientAsync(ArchiveTls.ForAgent(_options.TlsFolder), timeout.Token);
+            return stream;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

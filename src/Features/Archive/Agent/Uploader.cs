@@ -1,0 +1,137 @@
+using System.Text.Json;
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.Datapath;
+using Fabric.Entities;
+using Fabric.FlowRecords.Agent;
+using Fabric.Messages;
+
+namespace Fabric.Archive.Agent;
+
+/// <summary>Uploads the node's history at intervals. The node's own files are the only buffer, so an absent server costs no memory.</summary>
+/// <remarks>Lives on the event loop, and reads and sends off it.</remarks>
+/// <param name="traffic">Null if flow records are off.</param>
+internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
+    AgentLog log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
+{
+    /// <summary>While it catches up, it pauses so many times as long as it took to read a segment.</summary>
+    private const int PauseFactor = 4;
+
+    /// <summary>A restart of the server is no fault.</summary>
+    private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), options.Interval);
+    private readonly DateTimeOffset _started = time.GetUtcNow();
+    private NodeExport? _export;
+    private DateTimeOffset? _archivedUntil;
+    private string? _fault;
+    private long _sentBytes;
+
+    private TimeSpan Lag => time.GetUtcNow() - (_archivedUntil ?? _started);
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                await UploadAsync(cancellationToken);
+                await Task.Delay(_fault is null ? options.Interval : _backoff.Next() * (1 + jitter()), time, cancellationToken);
+            }
+        }
+        finally
+        {
+            // The node may be about to be deleted.
+            await FlushAsync(s_stopTimeout);
+            server.Dispose();
+        }
+    }
+
+    /// <summary>Uploads everything up to now, unless the server is known to be away.</summary>
+    public async Task FlushAsync(TimeSpan timeout)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        try
+        {
+            if (_fault is null)
+                await UploadAsync(deadline.Token);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            log.Debug($"the history was not uploaded within {timeout.TotalSeconds:0} s");
+        }
+    }
+
+    public AgentStatus AddTo(AgentStatus status)
+    {
+        var isLate = Lag > options.Interval + s_tolerance;
+        if (!isLate && _archivedUntil is not null)
+            return status.WithObjectCondition(new NodeCondition(ArchiveFeature.Condition, IsTrue: true, "Current", "the history server has this node's history"));
+        var message = $"this node's newest history is not archived: {_fault ?? "it is being uploaded"}";
+        return status.WithConditions(isLate ? message : null)
+            .WithObjectCondition(new NodeCondition(ArchiveFeature.Condition, IsTrue: false, _fault is null ? "CatchingUp" : "UploadFailed", message));
+    }
+
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
+    {
+        metrics.Set("fabric_history_lag_seconds", "The age of the newest history that the history server has of this node.", Math.Max(0, Lag.TotalSeconds));
+        metrics.Counter("fabric_history_sent_bytes_total", "Bytes uploaded to the history server.").IncTo(_sentBytes);
+        return Task.CompletedTask;
+    }
+
+    private async Task UploadAsync(CancellationToken cancellationToken)
+    {
+        await _turn.WaitAsync(cancellationToken);
+        try
+        {
+            await CatchUpAsync(cancellationToken);
+            if (_fault is not null)
+                log.Info("the history is uploaded again");
+            _fault = null;
+            _backoff.Reset();
+        }
+        catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        {
+            // A part that fails stops the agent, and no answer of the server may do that.
+            if (_fault is null)
+                log.Warn($"the history can't be uploaded, and waits in this node's files: {e.Message}");
+            _fault = e.Message;
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private async Task CatchUpAsync(CancellationToken cancellationToken)
+    {
+        if (state() is not { Agent: { } agent } current)
+            return;
+        // It is kept only if all its segments have arrived.
+        var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
+        _export = null;
+        await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);
+        var (now, identity) = (time.GetUtcNow(), new NodeIdentity(agent.NodeUid, OwnAddresses.Of(current.Bridge.Configured), current.PodCidrs));
+        while (time.GetTimestamp() is var began
+            && await Task.Run(() => export.ReadNextAsync(identity, now, cancellationToken), cancellationToken) is { } segment)
+        {
+            var took = time.GetElapsedTime(began);
+            await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
+            (_archivedUntil, _sentBytes) = (segment.Id.To, _sentBytes + segment.Bytes.Length);
+            if (now - segment.Id.To > options.Interval + s_tolerance)
+                await Task.Delay(took * PauseFactor, time, cancellationToken);
+        }
+        _export = export;
+    }
+
+    private async Task<NodeExport> ResumeAsync(NodeName node, CancellationToken cancellationToken)
+    {
+        var answer = await Task.Run(() => server.SendAsync($"{ArchiveRoutes.Position}?node={node}", null, cancellationToken), cancellationToken);
+        var position = JsonSerializer.Deserialize(answer, ArchiveJson.Default.UploadPosition) ?? throw new JsonException("the server's answer is null");
+        _archivedUntil = position.Last?.Id.To;
+        return new NodeExport(node, directory.JournalPath, position);
+    }
+}

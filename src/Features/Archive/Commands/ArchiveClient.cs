@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Sources;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>Finds out whether the agents have a history server.</summary>
+internal sealed class ArchiveConnector : IArchiveConnector
+{
+    public async Task<IHistoryArchive?> ConnectAsync(AgentClient agent, HistoryRange range, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await agent.GetBytesAsync(ArchiveRoutes.Horizon, cancellationToken);
+        }
+        catch (CommandException e) when (e.IsNotFound || e.ExitCode == ExitCode.Unreachable)
+        {
+            return null;
+        }
+        catch (CommandException)
+        {
+            // This node's own files can't be read, which is a case for the archive.
+        }
+        return new ArchiveClient(agent, range);
+    }
+}
+
+/// <summary>Reads the history server through an agent, for one question.</summary>
+internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
+{
+    private readonly AgentClient _agent;
+    private readonly HistoryRange _range;
+    private readonly RangeRestore _restore;
+
+    public ArchiveClient(AgentClient agent, HistoryRange range) => (_agent, _range, _restore) = (agent, range, new RangeRestore(this, range));
+
+    public Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken) =>
+        NodesAsync($"{ArchiveRoutes.Nodes}?{Query(since, _range.Until)}", cancellationToken);
+
+    public Task<ImmutableArray<NodeName>> FindPodsAsync(string ns, string name, bool isPrefix, CancellationToken cancellationToken) =>
+        SearchAsync(IndexTerms.OfPod(ns, name) + (isPrefix ? "" : IndexTerms.End), cancellationToken);
+
+    public Task<ImmutableArray<NodeName>> FindAddressAsync(IpAddress address, CancellationToken cancellationToken) =>
+        SearchAsync(IndexTerms.OfAddress(address) + IndexTerms.End, cancellationToken);
+
+    public async Task<ArchivedNode?> DescribeAsync(NodeName node, CancellationToken cancellationToken) =>
+        await _restore.ListAsync(node, cancellationToken) is { Segments: [var first, ..] all, Identity: var identity }
+            ? new ArchivedNode(node, first.Id.From, all[^1].Id.To, identity?.Addresses ?? [], identity?.PodCidrs ?? [])
+            : null;
+
+    public async Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken)
+    {
+        var path = $"{ArchiveRoutes.Horizon}?{Query(_range.Since, null)}";
+        return (await _agent.GetAsync(node is { } other ? AgentClient.On(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
+    }
+
+    public Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken) =>
+        _restore.RestoreAsync(node, folder, cancellationToken);
+
+    public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken) =>
+        (await _agent.GetAsync($"{ArchiveRoutes.Segments}?node={node}&{Query(since, until)}", ArchiveJson.Default.SegmentList, cancellationToken)).Answer;
+
+    public async Task<byte[]?> ReadAsync(SegmentId id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _agent.GetBytesAsync($"{ArchiveRoutes.Segment}?key={id.Key}", cancellationToken);
+        }
+        catch (CommandException e) when (e.IsNotFound)
+        {
+            return null;
+        }
+    }
+
+    private static string Query(DateTimeOffset? since, DateTimeOffset? until) => string.Join('&', new[] { (Name: "since", Time: since), (Name: "until", Time: until) }
+        .Where(bound => bound.Time is not null).Select(bound => $"{bound.Name}={Rfc3339TimeConverter.Text(bound.Time!.Value)}"));
+
+    private Task<ImmutableArray<NodeName>> SearchAsync(string prefix, CancellationToken cancellationToken) =>
+        NodesAsync($"{ArchiveRoutes.Index}?prefix={Uri.EscapeDataString(prefix)}&{Query(_range.Since, _range.Until)}", cancellationToken);
+
+    private async Task<ImmutableArray<NodeName>> NodesAsync(string path, CancellationToken cancellationToken) =>
+        (await _agent.GetAsync(path, ArchiveJson.Default.NodeList, cancellationToken)).Answer.Nodes;
+}

@@ -1,0 +1,89 @@
+using Fabric.Actors;
+using Fabric.Entities;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>Writes one journal's share of one segment.</summary>
+/// <param name="feature">Null for the node's own journal.</param>
+internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
+{
+    private readonly string _file = feature?.FileName ?? JournalRecords.NodeJournal;
+    private readonly int _level = history.Journal.Level;
+    private readonly HashSet<long> _texts = [];
+
+    /// <inheritdoc cref="SegmentHeader.Present"/>
+    public List<string> Present { get; } = [];
+
+    /// <inheritdoc cref="SegmentHeader.Added"/>
+    public List<string> Added { get; } = [];
+
+    /// <summary>Whether this is still the journal that had the position, and it has all events after it.</summary>
+    public async Task<bool> ContinuesAsync(JournalPosition position) =>
+        position.Ordering >= await history.FirstStateAsync(cancellationToken)
+        && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Horizon.DroppedThrough);
+
+    /// <param name="position">Null if the series has nothing of this journal yet.</param>
+    /// <returns>Null if the journal begins after the segment.</returns>
+    public async Task<JournalPosition?> WriteAsync(SegmentId segment, JournalPosition? position)
+    {
+        var after = position?.Ordering ?? await FindStartAsync(segment.From);
+        if (after > 0 && (position is null || segment.IsSelfContained))
+            position = await WriteStateAsync(after);
+        await foreach (var e in history.EnvelopesAsync(after + 1, history.Horizon.LastOrdering, cancellationToken))
+        {
+            // Another node's fast clock advances the hybrid clock, and must not hold this node's events back.
+            if (e.Hlc.Time >= segment.To && e.WallTime >= segment.To)
+                break;
+            position = Write(e);
+        }
+        if (position is null || _texts.Count == 0)
+            return position;
+        foreach (var text in await history.FindTextsAsync((id, last) => _texts.Contains(id) || last > after && last <= position.Ordering, cancellationToken))
+        {
+            var clipped = text with { LastOrdering = Math.Min(text.LastOrdering, position.Ordering) };
+            writer.Add($"{_file}/{JournalRecords.Text}/{text.Text.Id}", value => JournalRecords.Write(value, clipped));
+        }
+        return position;
+    }
+
+    /// <summary>The position before a time, or the first later one whose state can be rebuilt.</summary>
+    private async Task<long> FindStartAsync(DateTimeOffset time)
+    {
+        if (history.Horizon.FirstTime is null)
+            return history.Horizon.LastOrdering;
+        if (time > await history.FirstStateTimeAsync(cancellationToken))
+            return (await history.MomentAsync(new EventBound(null, time.AddMilliseconds(-1)), cancellationToken)).Ordering;
+        return history.Horizon.DroppedThrough == 0 ? 0 : await history.FirstStateAsync(cancellationToken) ?? history.Horizon.LastOrdering;
+    }
+
+    private async Task<JournalPosition> WriteStateAsync(long ordering)
+    {
+        var snapshot = feature?.ToSnapshot((await feature.ReadAsync(history.Journal, ordering, cancellationToken)).State, ordering);
+        if (snapshot is null)
+        {
+            var state = (await history.StateAsync(new Moment(ordering, default, null), cancellationToken)).State;
+            _texts.UnionWith(LiveTexts.Of(state));
+            Present.AddRange(IndexTerms.Of(state));
+            snapshot = NodeStateSnapshot.Of(state);
+        }
+        writer.Add($"{_file}/{JournalRecords.State}/{ordering}", value => JournalRecords.Write(value, snapshot));
+        // The last event before it tells readers since when the state holds.
+        return await EventAtAsync(ordering) is { } last ? Write(last) : new JournalPosition(_file, _level, ordering, 0);
+    }
+
+    private JournalPosition Write(EventEnvelope e)
+    {
+        writer.Add($"{_file}/{JournalRecords.Event}/{e.Ordering}", value => JournalRecords.Write(value, e));
+        if (feature is null && history.Events.TryDecode(e.Manifest, e.Payload.Span, out var decoded))
+        {
+            _texts.UnionWith(LiveTexts.Of(e.Stream, decoded));
+            Added.AddRange(IndexTerms.Of(decoded));
+        }
+        return new JournalPosition(_file, _level, e.Ordering, e.Crc32C);
+    }
+
+    private ValueTask<EventEnvelope?> EventAtAsync(long ordering) =>
+        history.EnvelopesAsync(ordering, ordering, cancellationToken).FirstOrDefaultAsync(cancellationToken);
+}

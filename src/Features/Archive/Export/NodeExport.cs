@@ -1,0 +1,112 @@
+using Fabric.Actors;
+using Fabric.FlowRecords;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>Cuts a node's files into consecutive segments, while its agent writes them. One thread at a time.</summary>
+/// <remarks>It assumes that each segment reaches the archive. After a failure, make a new one from the archive's position.</remarks>
+/// <param name="journal">The path of the node's journal. The other files are beside it.</param>
+public sealed class NodeExport(NodeName node, string journal, UploadPosition start)
+{
+    /// <summary>Limits the size of a segment while the node catches up. It divides an hour.</summary>
+    private static readonly TimeSpan s_maxLength = TimeSpan.FromMinutes(15);
+
+    private readonly TrafficChangeReader _traffic = new(TrafficFile.Beside(journal));
+    private SegmentHeader? _last = start.Last is { } last && last.Id.To > start.AcceptsSince ? last : null;
+
+    /// <summary>The time from which the node's files are complete.</summary>
+    /// <exception cref="HistoryException">The journal is missing or empty.</exception>
+    /// <exception cref="JournalException">A file is damaged.</exception>
+    public static async Task<DateTimeOffset> ReadHorizonAsync(string journal, CancellationToken cancellationToken)
+    {
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        List<DateTimeOffset?> times = [await history.FirstStateTimeAsync(cancellationToken)];
+        foreach (var feature in FeatureJournal.All)
+        {
+            await using var own = await feature.OpenBesideAsync(journal, cancellationToken);
+            if (own is { Horizon: { DroppedThrough: > 0, FirstTime: not null } })
+                times.Add(await own.FirstStateTimeAsync(cancellationToken));
+        }
+        if (TrafficFile.Beside(journal) is var traffic && File.Exists(traffic))
+            times.Add(TrafficChangeReader.ReadHorizon(traffic));
+        return times.Max()!.Value;
+    }
+
+    /// <returns>Null if the archive already reaches up to now.</returns>
+    /// <exception cref="HistoryException">The journal is missing or empty.</exception>
+    /// <exception cref="JournalException">The node's own journal is damaged, or a file can't be read at present.</exception>
+    public async Task<Segment?> ReadNextAsync(NodeIdentity identity, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        now = SegmentId.Floor(now, TimeSpan.FromMilliseconds(1));
+        if (_last?.Id.To >= now)
+            return null;
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        var segment = _last?.Identity.Uid == identity.Uid
+            ? await ReadAsync(history, IdOf(_last.Id.Series, _last.Id.To, now), identity, _last.Journals, cancellationToken)
+            : null;
+        if (segment is null)
+        {
+            var from = new[] { _last?.Id.To, start.AcceptsSince, await history.FirstStateTimeAsync(cancellationToken) }.Max()!.Value;
+            segment = from < now ? await ReadAsync(history, IdOf(from, from, now), identity, [], cancellationToken) : null;
+        }
+        _last = segment?.Header ?? _last;
+        return segment;
+    }
+
+    private SegmentId IdOf(DateTimeOffset series, DateTimeOffset from, DateTimeOffset now) =>
+        new(node, series, from, new[] { now, SegmentId.Floor(from, s_maxLength) + s_maxLength }.Min());
+
+    /// <returns>Null if a journal does not continue at its position, so that a new series must begin.</returns>
+    private async Task<Segment?> ReadAsync(
+        NodeHistory history, SegmentId id, NodeIdentity identity, IEnumerable<JournalPosition> positions, CancellationToken cancellationToken)
+    {
+        using var writer = new SegmentWriter();
+        var (own, ends, unreadable) = (new JournalExport(history, null, writer, cancellationToken), new List<JournalPosition?>(), new List<string>());
+        if (!await TryAddAsync(own, JournalRecords.NodeJournal))
+            return null;
+        foreach (var feature in FeatureJournal.All)
+        {
+            try
+            {
+                await using var other = await feature.OpenBesideAsync(journal, cancellationToken);
+                if (!await TryAddAsync(other is null ? null : new JournalExport(other, feature, writer, cancellationToken), feature.FileName))
+                    return null;
+            }
+            catch (JournalException e) when (!e.IsTransient)
+            {
+                if (positions.Any(position => position.File == feature.FileName))
+                    return null;
+                unreadable.Add(feature.FileName);
+            }
+        }
+        var hasFlowRecords = AddFlowRecords(id, writer, unreadable);
+        return writer.Finish(new SegmentHeader(
+            id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords, [.. own.Present.Distinct()], [.. own.Added.Distinct()], [.. unreadable]));
+
+        async Task<bool> TryAddAsync(JournalExport? export, string file)
+        {
+            var position = positions.FirstOrDefault(known => known.File == file);
+            if (position is not null && (export is null || !await export.ContinuesAsync(position)))
+                return false;
+            ends.Add(export is null ? null : await export.WriteAsync(id, position));
+            return true;
+        }
+    }
+
+    private bool AddFlowRecords(SegmentId id, SegmentWriter writer, List<string> unreadable)
+    {
+        if (!File.Exists(TrafficFile.Beside(journal)))
+            return false;
+        try
+        {
+            _traffic.Read(id.From, id.To, id.IsSelfContained, (key, write) => writer.Add($"{TrafficFile.Name}/{key}", write));
+        }
+        catch (JournalException e) when (!e.IsTransient)
+        {
+            unreadable.Add(TrafficFile.Name);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>The history server's routes (docs/reference/admin-api.md). Agents forward those that read it, under the same paths.</summary>
+public static class ArchiveRoutes
+{
+    public const int DefaultPort = 9445;
+
+    public const string Nodes = "/v1/history/nodes", Segments = "/v1/history/segments", Segment = "/v1/history/segment", Index = "/v1/history/index";
+
+    /// <summary>Only for uploads.</summary>
+    public const string Position = "/v1/history/position";
+
+    /// <summary>Only on agents.</summary>
+    public const string Horizon = "/v1/history/horizon";
+}
+
+/// <summary>Where a node's next upload begins.</summary>
+/// <param name="Last">Its newest intact segment; null if there is none.</param>
+/// <param name="AcceptsSince">The archive's retention would delete anything older at once.</param>
+public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
+
+/// <summary>The nodes that have segments in a time range, or that match a search.</summary>
+public sealed record NodeList(ImmutableArray<NodeName> Nodes);
+
+/// <summary>A node's segments in the hours of a time range.</summary>
+/// <param name="Segments">Oldest first, without those that another one covers.</param>
+/// <param name="Identity">From the newest intact one.</param>
+public sealed record SegmentList(ImmutableArray<StoredSegment> Segments, NodeIdentity? Identity);
+
+public sealed record StoredSegment(SegmentId Id, long SizeBytes);
+
+/// <param name="Since">The time from which a node's own files are complete.</param>
+public sealed record NodeHorizon(DateTimeOffset Since);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(UploadPosition))]
+[JsonSerializable(typeof(NodeList))]
+[JsonSerializable(typeof(SegmentList))]
+[JsonSerializable(typeof(NodeHorizon))]
+public sealed partial class ArchiveJson : JsonSerializerContext;

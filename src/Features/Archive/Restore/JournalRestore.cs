@@ -1,0 +1,42 @@
+using System.Globalization;
+using Fabric.Actors;
+
+namespace Fabric.Archive;
+
+/// <summary>Makes one journal file of the records of consecutive segments.</summary>
+internal sealed class JournalRestore(string path) : IDisposable
+{
+    private readonly JournalBuilder _builder = new(path);
+    private JournalPosition? _end;
+    private long _droppedThrough = long.MaxValue;
+
+    /// <param name="key">Without the file's name. A kind of record that only a later version knows is ignored.</param>
+    public void Add(string key, BinaryReader value)
+    {
+        if (key.Split('/') is not [var kind, var text] || !long.TryParse(text, CultureInfo.InvariantCulture, out var number))
+            return;
+        switch (kind)
+        {
+            // Each hour repeats the last event of the previous one.
+            case JournalRecords.Event when !(number <= _end?.Ordering):
+                _builder.AddEvent(JournalRecords.ReadEvent(number, value));
+                _droppedThrough = Math.Min(_droppedThrough, number - 1);
+                break;
+            case JournalRecords.State:
+                _builder.AddState(JournalRecords.ReadState(number, value));
+                _droppedThrough = Math.Min(_droppedThrough, number);
+                break;
+            case JournalRecords.Text:
+                var stored = JournalRecords.ReadText(number, value);
+                _builder.AddText(stored.Text, stored.LastOrdering, stored.IsIntact);
+                break;
+        }
+    }
+
+    /// <summary>Call it after the records of each segment.</summary>
+    public void Reach(JournalPosition position) => _end = position;
+
+    public void Finish() => _builder.Finish(_end!.Level, Math.Min(_droppedThrough, _end.Ordering), _end.Ordering);
+
+    public void Dispose() => _builder.Dispose();
+}

@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine.Sources;
+using Fabric.FlowRecords;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>Restores nodes for the time range of one question, and says which times are missing. Thread-safe.</summary>
+public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
+{
+    private const int MaxAttempts = 3;
+
+    /// <summary>A diagnosis also reads the attempts just before its range.</summary>
+    private static readonly TimeSpan s_lookBack = TimeSpan.FromMinutes(5);
+
+    /// <summary>How far a question about one moment follows its causes.</summary>
+    private static readonly TimeSpan s_causes = TimeSpan.FromDays(1);
+
+    private long _usedBytes;
+
+    /// <summary>For all nodes together. The files take about ten times as much, on the disk of the node that answers.</summary>
+    public long MaxBytes { get; init; } = 256 << 20;
+
+    public Task<SegmentList> ListAsync(NodeName node, CancellationToken cancellationToken) =>
+        source.ListAsync(node, range.Since - s_lookBack ?? range.Until - s_causes, range.Until + TrafficChangeReader.MaxDelay, cancellationToken);
+
+    /// <param name="folder">It is created.</param>
+    /// <exception cref="HistoryException">The archive has nothing usable of that node and time.</exception>
+    public async Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var (all, gaps) = ((await ListAsync(node, cancellationToken)).Segments, new List<string>());
+            var chosen = Reserve(all);
+            if (chosen.Count < all.Length)
+                gaps.Add($"its history before {Text(all[^(chosen.Count + 1)].Id.To)} is over a question's limit of {MaxBytes >> 20} MiB: choose a shorter time");
+            else if (all is [{ Id: var first }, ..] && first.From > range.Since && first.From > first.Series)
+                gaps.Add($"its history before {Text(first.From)} is no longer kept");
+            using var restore = new NodeRestore(Path.Combine(folder, $"{attempt}"), range.OnlyFile is { } file ? new HashSet<string> { file } : NodeRestore.AllFiles);
+            if (await AddAsync(restore, chosen, gaps, cancellationToken))
+            {
+                return restore.Finish(range.Until).FindAll(period => !(period.To <= range.Since)) is [_, ..] periods
+                    ? new RestoredNode(node, [.. periods], [.. gaps.Distinct()])
+                    : throw new HistoryException(gaps.FirstOrDefault() ?? "the history server has nothing of that time");
+            }
+            Interlocked.Add(ref _usedBytes, -chosen.Sum(segment => segment.SizeBytes));
+        }
+        throw new HistoryException("the history server keeps replacing its segments; try again");
+    }
+
+    private static string Text(DateTimeOffset time) => Rfc3339TimeConverter.Text(time);
+
+    /// <summary>The newest hours that fit into the limit.</summary>
+    private List<StoredSegment> Reserve(ImmutableArray<StoredSegment> segments)
+    {
+        var chosen = new List<StoredSegment>();
+        foreach (var hour in segments.GroupBy(segment => SegmentId.HourOf(segment.Id.From)).Reverse())
+        {
+            if (Interlocked.Add(ref _usedBytes, hour.Sum(segment => segment.SizeBytes)) > MaxBytes)
+                break;
+            chosen.InsertRange(0, hour);
+        }
+        return chosen;
+    }
+
+    /// <returns>False if a segment was merged into another meanwhile.</returns>
+    private async Task<bool> AddAsync(NodeRestore restore, List<StoredSegment> segments, List<string> gaps, CancellationToken cancellationToken)
+    {
+        var (reached, reason) = (segments.FirstOrDefault()?.Id.From, (string?)null);
+        foreach (var (id, _) in segments.Where(stored => restore.Accepts(stored.Id)))
+        {
+            if (await source.ReadAsync(id, cancellationToken) is not { } bytes)
+                return false;
+            if (Segment.TryParse(id, bytes, out var problem) is not { } segment)
+            {
+                reason ??= $"{id.Key} can't be read, because {problem}";
+                continue;
+            }
+            var isReinstalled = restore.Last is { } previous && previous.Identity.Uid != segment.Header.Identity.Uid;
+            NoteGap(id.From, reason ?? (isReinstalled ? "it was reinstalled" : null));
+            if (range.Overlaps(id.From, id.To))
+                gaps.AddRange(segment.Header.Unreadable.Select(file => $"its {file} was damaged in the hour from {Text(SegmentId.HourOf(id.From))}"));
+            restore.Add(segment);
+            (reached, reason) = (id.To, null);
+        }
+        if (segments is [.., var last])
+            NoteGap(last.Id.To, reason);
+        return true;
+
+        void NoteGap(DateTimeOffset end, string? why)
+        {
+            if (reached is { } start && start < end && range.Overlaps(start, end))
+                gaps.Add($"its history from {Text(start)} to {Text(end)} is missing{(why is null ? "" : $": {why}")}");
+        }
+    }
+}

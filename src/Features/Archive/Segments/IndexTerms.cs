@@ -1,0 +1,39 @@
+using System.Text.RegularExpressions;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>The terms by which the archive finds the nodes that had a pod or an address. A search is by prefix.</summary>
+public static partial class IndexTerms
+{
+    /// <summary>Follows a term in the index.</summary>
+    public const char End = '=';
+
+    /// <summary>Kubernetes cuts a workload's name to this length when it generates a pod's.</summary>
+    private const int MaxName = 58;
+
+    /// <summary>A pod's term, and the prefix for all pods whose names begin with this one.</summary>
+    public static string OfPod(string ns, string name) => $"pods/{Escape(ns)}/{Escape(name)}";
+
+    public static string OfAddress(IpAddress address) => $"addresses/{Escape($"{address}")}";
+
+    public static IEnumerable<string> Of(NodeState state) =>
+        state.Ports.Values.SelectMany(port => port.Addresses.Select(own => OfAddress(own.Address)).Concat(Of(port.Request)));
+
+    public static IEnumerable<string> Of(IEvent? e) => e switch
+    {
+        PortEvent.AttachmentRequested { Pod: { Namespace.Length: > 0 } pod } => [OfPod(pod.Namespace, pod.Name)],
+        PortEvent.AddressAssigned assigned => [OfAddress(assigned.Address.Address)],
+        _ => [],
+    };
+
+    /// <summary>Whether it is a term or a search for some. Both become parts of keys.</summary>
+    public static bool IsValid(string? term) => term is not null && Valid().IsMatch(term);
+
+    /// <summary>Other runtimes than Kubernetes allow any name. Two names with the same term only cost a needless read.</summary>
+    private static string Escape(string name) => string.Concat(name.Take(MaxName).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
+
+    [GeneratedRegex(@"\A(addresses|pods/[A-Za-z0-9_-]{1,58})/[A-Za-z0-9_-]{0,58}=?\z")]
+    private static partial Regex Valid();
+}

@@ -1,0 +1,19 @@
+using System.Collections.Immutable;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>Describes a segment. Its JSON is a storage format (docs/reference/archive-format.md).</summary>
+/// <param name="Journals">Where each journal ends in it.</param>
+/// <param name="Present">The <see cref="IndexTerms"/> of the state at its start, if it is self-contained.</param>
+/// <param name="Added">The <see cref="IndexTerms"/> of its events.</param>
+/// <param name="Unreadable">The names of the node's files that were damaged.</param>
+public sealed record SegmentHeader(SegmentId Id, NodeIdentity Identity, ImmutableArray<JournalPosition> Journals, bool HasFlowRecords,
+    ImmutableArray<string> Present, ImmutableArray<string> Added, ImmutableArray<string> Unreadable);
+
+/// <summary>One installation of a node.</summary>
+public sealed record NodeIdentity(string Uid, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs);
+
+/// <param name="Level">The journal's <see cref="FormatLevel"/>.</param>
+/// <param name="Checksum">Of the event at that position. It differs if the journal was replaced, or has lost its end in a power cut.</param>
+public sealed record JournalPosition(string File, int Level, long Ordering, uint Checksum);

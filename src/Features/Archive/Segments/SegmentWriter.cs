@@ -1,0 +1,50 @@
+using System.Buffers.Binary;
+using System.IO.Compression;
+using System.Security.Cryptography;
+using System.Text.Json;
+
+namespace Fabric.Archive;
+
+/// <summary>Compresses records as they are added, and makes a <see cref="Segment"/> of them.</summary>
+public sealed class SegmentWriter : IDisposable
+{
+    private readonly MemoryStream _body = new(), _value = new();
+    private readonly BinaryWriter _records, _fields;
+
+    public SegmentWriter()
+    {
+        _records = new BinaryWriter(new BufferedStream(new GZipStream(_body, CompressionLevel.Optimal, leaveOpen: true)));
+        _fields = new BinaryWriter(_value);
+    }
+
+    public void Add(string key, ReadOnlySpan<byte> value)
+    {
+        _records.Write(key);
+        _records.Write7BitEncodedInt(value.Length);
+        _records.Write(value);
+    }
+
+    public void Add(string key, Action<BinaryWriter> writeValue)
+    {
+        _value.SetLength(0);
+        writeValue(_fields);
+        Add(key, _value.GetBuffer().AsSpan(0, (int)_value.Length));
+    }
+
+    public Segment Finish(SegmentHeader header)
+    {
+        _records.Write("");
+        _records.Dispose();
+        var json = JsonSerializer.SerializeToUtf8Bytes(header, ArchiveJson.Default.SegmentHeader);
+        byte[] bytes = [.. Segment.Magic, 0, 0, 0, 0, .. json, .. _body.GetBuffer().AsSpan(0, (int)_body.Length), .. new byte[SHA256.HashSizeInBytes]];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(Segment.Magic.Length), json.Length);
+        SHA256.HashData(bytes.AsSpan(..^SHA256.HashSizeInBytes), bytes.AsSpan(^SHA256.HashSizeInBytes..));
+        return Segment.Parse(bytes);
+    }
+
+    public void Dispose()
+    {
+        _records.Dispose();
+        _fields.Dispose();
+    }
+}

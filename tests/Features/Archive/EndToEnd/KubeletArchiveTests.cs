@@ -1,0 +1,51 @@
+using Fabric.Lab;
+
+namespace Fabric.EndToEnd;
+
+/// <summary>The guide's example with real kubelets: the chart's server, its certificates and its volume.</summary>
+[Collection(KubeletLab.Users)]
+[Trait("Tier", "all")]
+[Trait("Feature", "archive")]
+public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
+{
+    private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(2);
+
+    [SkippableFact]
+    public Task The_charts_server_explains_a_denial_on_a_deleted_node() => lab.TestAsync(async () =>
+    {
+        var (manual, kept, doomed) = (lab.Manual, lab.Nodes[0].Name, lab.Nodes[1].Name);
+        lab.Kubelets[0].Shell("mkdir -p /var/lib/fabric/volume");
+        lab.Cluster.Apply($$"""
+            apiVersion: v1
+            kind: PersistentVolume
+            metadata: {name: history}
+            spec:
+              capacity: {storage: 20Gi}
+              accessModes: [ReadWriteOnce]
+              local: {path: /var/lib/fabric/volume}
+              nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [{{kept}}]}]}]} }
+            """);
+        manual.Run("guides/history-server.md", "Add the server");
+        var certificate = ReadCertificate();
+        manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values");
+        Assert.Equal(certificate, ReadCertificate());
+
+        lab.Cluster.Apply("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: lock, namespace: default}, spec: {podSelector: {}}}");
+        var pods = await lab.PodsAsync("web", "db");
+        var (client, server) = (pods[2], pods[3]);
+        await LabWait.UntilAsync(async () => await LabTraffic.AskAsync(client.Network!, $"{server.Addresses[0]}", 80) is null
+            && Ask("observe --since 1h --verdict denied").Contains(server.Name, StringComparison.Ordinal), "the denial is recorded", s_deadline);
+
+        // Its agent stops, and its pods stay attached.
+        manual.Shell($"kubectl label node {kept} kept=yes");
+        manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values --set nodeSelector.kept=yes");
+        lab.WaitForAgents();
+        manual.Shell($"kubectl delete node {doomed}; kubectl delete daemonset web db");
+        LabWait.Until(() => Ask($"why {client.Name} {server.Name}:80").Contains("when its pod ended: NetworkPolicy default/lock denies it", StringComparison.Ordinal),
+            "the archive has the cause", s_deadline);
+
+        string ReadCertificate() => manual.Shell("kubectl get secret -n fabric-system fabric-history-agent -o jsonpath={.data}");
+
+        string Ask(string question) => manual.Shell($"kubectl fabric --node {kept} {question} 2>&1 || true");
+    });
+}
