@@ -39,10 +39,15 @@ public abstract class LargeCluster : IAsyncLifetime
     private async Task AnswerAsync(HttpContext context)
     {
         _connections.Add(context.Connection.Id);
-        if (RemoteQuestions.Parse(context.Request.Path) is not var (name, path))
+        if (context.Request.Path == AdminPaths.Members)
         {
             var members = Nodes.Select(node => new MemberEntry(node, "uid", 1, "up", "", s_start, "1.0.0", [], [], false, false, false));
             await JsonSerializer.SerializeAsync(context.Response.Body, new(s_start, Nodes[0], null, [.. members]), AdminJson.Default.MembersAnswer);
+            return;
+        }
+        if (RemoteQuestions.Parse(context.Request.Path) is not var (name, path))
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;
         }
         await using var journal = await WriteJournalAsync(new NodeName(name));

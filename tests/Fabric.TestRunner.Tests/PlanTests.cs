@@ -98,7 +98,7 @@ public sealed class PlanTests
 
     [Theory]
     [InlineData(true, null, "kernel", "no shard or project 'kernel', but native, kernel-cluster")]
-    [InlineData(false, "BGP", null, "no feature 'BGP', but bgp")]
+    [InlineData(false, "BGP", null, "no feature 'BGP', but archive, bgp")]
     [InlineData(true, "bgp", null, "with make test,")]
     public void An_unknown_name_is_refused_with_the_known_ones(bool isFull, string? feature, string? name, string message) => Assert.Contains(message,
         Assert.Throws<ArgumentException>(() => new Request(isFull, feature, name is null ? [] : [name]).Select(s_checkout, s_shards)).Message,
