@@ -1,4 +1,5 @@
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -10,22 +11,25 @@ internal static class HostPortFindings
     {
         for (var i = 0; i < route.Findings.Count; i++)
         {
-            if (route.Findings[i] is { Cause: Cause.NoAnswer, Leg: { Port: > 0 } leg } silent && route.Frontends.IsEmpty
-                && source.OwnerOf(leg.Address) is { } node && node.Has(leg.Address))
-                route.Findings[i] = Describe(route, silent, node.Name, await DenialAsync(source, route, silent, node.Name));
+            if (route.Findings[i] is { Cause: Cause.NoAnswer, Leg.Port: > 0, Failures: [.., var last] } silent && route.Frontends.IsEmpty
+                && NodeOf(source, last.Flow.Target) is { } node)
+                route.Findings[i] = Describe(route, silent, node, await DenialAsync(source, route, silent, node));
         }
     }
+
+    /// <summary>The member list has only underlay addresses. Flow records also know a node by its other addresses.</summary>
+    private static NodeName? NodeOf(EvidenceSource source, TrafficEnd end) =>
+        end.Kind == TrafficEndKind.Node ? end.Node : source.OwnerOf(end.Address) is { } owner && owner.Has(end.Address) ? owner.Name : null;
 
     /// <summary>A denial on the node that began and ended with the client's failures; null if there is none.</summary>
     private static async Task<Attempt?> DenialAsync(EvidenceSource source, Route route, Finding silent, NodeName node)
     {
         var records = await source.AskAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
-        var own = source.Nodes.FirstOrDefault(known => known.Name == route.Client.Node);
         var (first, last) = (silent.Failures[0].Time, silent.Failures[^1].Time);
         var addressed = route.ClientAttempts.Where(a => a.Node != node).Select(a => (a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)).ToHashSet();
         return Attempt.In(records, source.Range)
             .Where(a => a is { Outcome: null, Flow.Target.Pod: not null } && a.Flow.Target.Node == node && a.Protocol == route.Protocol
-                && (a.Flow.Source.Address == route.Source || own?.Has(a.Flow.Source.Address) == true))
+                && (a.Flow.Source.Address == route.Source || NodeOf(source, a.Flow.Source) is { } sender && sender == route.Client.Node))
             // What left the client's node with the pod's address did not use the host port.
             .Where(a => !addressed.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
             .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, same) => same.ToList())

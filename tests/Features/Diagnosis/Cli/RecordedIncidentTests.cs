@@ -244,6 +244,18 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_denial_behind_a_host_port_is_found_between_addresses_outside_the_underlay()
+    {
+        var denied = _flow with { Source = new TrafficEnd(IpAddress.Parse("198.51.100.1"), TrafficEndKind.Node, _a.Name), Ingress = Flows.Denial };
+        _flow = _flow with { Target = new TrafficEnd(IpAddress.Parse("198.51.100.2"), TrafficEndKind.Node, _b.Name), Port = 8126 };
+        Attempt(TrafficOutcome.Unanswered, _a);
+        using (var writer = OpenRecords(_b))
+            writer.Write([Flows.Record(denied, 3, _b.Name, _clock.Now)], [], _clock.Now.AddSeconds(5));
+
+        Assert.Equal("fails, policy 02:01- 3", await DiagnoseAsync("deploy/web", "198.51.100.2:8126"));
+    }
+
+    [Fact]
     public async Task A_denied_connection_to_a_pod_is_not_blamed_for_a_silent_port_of_its_node()
     {
         var direct = _flow;
