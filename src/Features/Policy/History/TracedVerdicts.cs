@@ -21,7 +21,7 @@ public static class TracedVerdicts
     /// <summary>The direction that a table evaluates; null if it is not a policy table.</summary>
     public static PolicyDirection? DirectionOf(byte table) => table switch
     {
-        > (byte)PipelineTable.EndpointDnat and < (byte)PipelineTable.Forward => PolicyDirection.Egress,
+        >= (byte)PipelineTable.EgressAdmin and < (byte)PipelineTable.Forward => PolicyDirection.Egress,
         > (byte)PipelineTable.Forward and < (byte)PipelineTable.Commit => PolicyDirection.Ingress,
         _ => null,
     };
