@@ -1,12 +1,15 @@
 using System.CommandLine;
+using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
+using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Node.Agent;
 using Fabric.Node.Checks;
 using Fabric.Node.Install;
 
 AgentFeatures.Install();
+ReservationCheck.Verify(AgentFeature.AllReservations);
 
 var config = new Option<string?>("--config")
 {

@@ -94,6 +94,15 @@ public sealed partial class CodeTests
         _findings.AssertNone();
     }
 
+    [Fact]
+    public void Only_layouts_give_numbers_to_tables_and_register_bits()
+    {
+        var others = Tree.CSharp.Under("src/").Except(Tree.CSharp.Under("src/Fabric.Ovs/"))
+            .Where(file => !file.Path.EndsWith("Layout.cs", StringComparison.Ordinal));
+        Find(others, PipelineLiteral(), match => $"{match}: name it in the feature's layout, and reserve it (CONTRIBUTING.md)");
+        _findings.AssertNone();
+    }
+
     private void Find(IEnumerable<SourceFile> files, Regex pattern, Func<string, string> what)
     {
         foreach (var file in files)
@@ -143,4 +152,7 @@ public sealed partial class CodeTests
 
     [GeneratedRegex(@"\basync\s+[v]oid\b")]
     private static partial Regex AsyncVoid();
+
+    [GeneratedRegex(@"OxmField\.(X*Registers|CtMark|CtLabel)\[\d+|\(PipelineTable\)\d+|\.Reg\(\d+")]
+    private static partial Regex PipelineLiteral();
 }

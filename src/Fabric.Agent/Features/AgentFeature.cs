@@ -1,5 +1,6 @@
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,10 +15,16 @@ public abstract class AgentFeature : IOptionSource
 
     public static IEnumerable<CauseRule> AllCauses => All.Select(feature => feature.Causes).OfType<CauseRule>();
 
+    /// <summary>The reservations of the core and of all features, including those that are off.</summary>
+    public static IEnumerable<Reservations> AllReservations => [CoreReservations.All, .. All.Select(feature => feature.Reservations).OfType<Reservations>()];
+
     public virtual IEnumerable<OptionSpec> Options => [];
 
     /// <summary>Which events cause its flows; null if it has none.</summary>
     public virtual CauseRule? Causes => null;
+
+    /// <summary>Its tables, priorities, register bits, packet marks and other numbers in the datapath; null if it has none.</summary>
+    public virtual Reservations? Reservations => null;
 
     public static FlowPlan NewFlowPlan(NodeOptions options) => new(All.Select(feature => feature.NewFlowSource(options)).OfType<IFlowSource>());
 

@@ -312,10 +312,11 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     private async Task MonitorFlowsAsync(OpenFlowConnection connection, CancellationToken cancellationToken)
     {
         var loop = SynchronizationContext.Current!;
+        var unmonitored = FeatureTable.All.Where(table => !table.IsMonitored).Select(table => (byte)table.Number).ToList();
         try
         {
             await connection.MonitorFlowsExceptAsync(() => loop.Post(static self => ((OvsSwitch)self!).FlowsChangedExternally?.Invoke(), this),
-                static (table, cookie) => table == (byte)PipelineTable.ServiceAffinity || Cookie.IsUnplanned(cookie), cancellationToken);
+                (table, cookie) => unmonitored.Contains(table) || Cookie.IsUnplanned(cookie), cancellationToken);
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {

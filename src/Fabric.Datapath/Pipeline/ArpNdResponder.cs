@@ -44,7 +44,7 @@ internal static class ArpNdResponder
         var toRouter = Match.Any.EthDst(router).Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0);
         flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.AdvertisementToRouter, toRouter, Goto(PipelineTable.NdAdvertisement)));
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Answer, toRouter.OfSource(PacketSource.Gateway), Goto(PipelineTable.NdAdvertisement)));
-        flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.ArpNdResponder.Answer,
+        flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.NdAdvertisement.Answer,
             Match.Any.Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0), [.. ReturnAdvertisement(router)]));
         flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.Default, Match.Any));
     }

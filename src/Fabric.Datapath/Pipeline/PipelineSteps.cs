@@ -10,7 +10,7 @@ public static class PipelineSteps
     /// <summary>The table that follows Forward.</summary>
     public const PipelineTable AfterForward = PipelineTable.IngressAdmin;
 
-    /// <summary>The table for tracked packets while there are no services.</summary>
+    /// <summary>The table that follows ConntrackState for valid packets.</summary>
     public const PipelineTable AfterConntrackState = PipelineTable.EgressAdmin;
 
     public static Flow Flow(

@@ -15,19 +15,6 @@ namespace Fabric.Datapath.Pipeline;
 /// </remarks>
 public static class TransitFlows
 {
-    // Priority in Classifier, below the flows for peers' pod CIDRs.
-    private const ushort Forwarded = 90;
-
-    // Priorities in SpoofGuard, below the flow for the pod's own address.
-    private const ushort SourceOnNetwork = 195;
-    private const ushort Source = 190;
-
-    // Priority in ArpNdResponder, above all other replies and below the drop of a pod's request for its own address.
-    private const ushort Resolution = 240;
-
-    // Priority in Forward, above all flows that match the destination IP.
-    private const ushort NextHop = 320;
-
     /// <summary>The network-wide flows, which resolve transit pods' addresses and admit frames to their MACs.</summary>
     public static ImmutableArray<Flow> For(NetworkParameters network)
     {
@@ -37,7 +24,8 @@ public static class TransitFlows
         [
             .. network.Transits.SelectMany(t => new[]
             {
-                ArpNdResponder.Answer(cookie, Resolution, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), t.Mac, new Cidr(t.Address, t.Address.Width)),
+                ArpNdResponder.Answer(cookie, FlowPriority.ArpNdResponder.TransitResolution,
+                    Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), t.Mac, new Cidr(t.Address, t.Address.Width)),
                 Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.ToRouter, Family(v6: false).OfNetwork(network).EthDst(t.Mac.ToEthAddr()),
                     Goto(PipelineTable.Conntrack)),
             }),
@@ -57,9 +45,11 @@ public static class TransitFlows
         return
         [
             // Drop other source addresses of this network: their owners send on it directly.
-            .. network.ClusterCidrs.Where(c => !c.IsV6).Select(c => Flow(cookie, PipelineTable.SpoofGuard, SourceOnNetwork, own.From(c))),
-            .. transit.Sources.Select(s => Flow(cookie, PipelineTable.SpoofGuard, Source, MatchSource(own, s), Goto(PipelineTable.ArpNdResponder))),
-            Flow(cookie, PipelineTable.Forward, NextHop, Family(v6: false).OfNetwork(network).EthDst(mac),
+            .. network.ClusterCidrs.Where(c => !c.IsV6).Select(c => Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.TransitSourceOnNetwork,
+                own.From(c))),
+            .. transit.Sources.Select(s => Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.TransitSource,
+                MatchSource(own, s), Goto(PipelineTable.ArpNdResponder))),
+            Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop, Family(v6: false).OfNetwork(network).EthDst(mac),
                 [FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), .. PodFlows.OutputTo(pod)]),
         ];
     }
@@ -78,10 +68,10 @@ public static class TransitFlows
         [
             .. from pair in PeerFlows.Inbound(network, peer)
                from source in transits.SelectMany(t => t.Sources).Distinct().Order()
-               select Flow(cookie, PipelineTable.Classifier, Forwarded,
+               select Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.TransitForwarded,
                    MatchSource(PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort).TunId(network.Vni.Value), pair.Vtep, pair.Own), source),
                    [.. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]),
-            .. transits.Select(t => Flow(cookie, PipelineTable.Forward, NextHop,
+            .. transits.Select(t => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop,
                 Family(v6: false).OfSource(PacketSource.Pod).OfNetwork(network).EthDst(t.Mac.ToEthAddr()),
             [
                 FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),

@@ -16,26 +16,6 @@ namespace Fabric.Datapath.Pipeline;
 /// </remarks>
 public static class UplinkFlows
 {
-    private const ushort Untagged = 100;
-    private const ushort Tagged = 310;
-
-    // Priorities in ArpNdResponder.
-    private const ushort ToPod = 310;
-    private const ushort Announcement = 260;
-    private const ushort OutsideAddress = 230;
-    private const ushort PodAddress = 220;
-    private const ushort OtherAddress = 210;
-    private const ushort SourceOutside = 120;
-    private const ushort SourceInBlock = 110;
-    private const ushort ToOutside = 90;
-
-    // Priorities in Forward.
-    private const ushort FromOutside = 310;
-    private const ushort NotLocal = 200;
-    private const ushort OutsideInBlock = 160;
-    private const ushort UnusedAddress = 130;
-    private const ushort ToUplink = 120;
-
     private static readonly EthAddr s_zeroMac = new(0);
     private static readonly EthAddr s_groupBit = new(0x0100_0000_0000);
 
@@ -50,13 +30,15 @@ public static class UplinkFlows
         var enter = Enter(network, PacketSource.Uplink, PipelineTable.ArpNdResponder);
         if (uplink.VlanId is { } vlan)
         {
-            flows.Add(Flow(cookie, PipelineTable.Classifier, Tagged, Match.Any.From(uplink.Port).VlanVid(vlan), [FlowAction.PopVlan, .. enter]));
-            flows.Add(Flow(cookie, PipelineTable.Output, Tagged, Match.Any.OfNetwork(network).Reg(RegisterLayout.OutPort, uplink.Port.Value),
+            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UplinkTagged,
+                Match.Any.From(uplink.Port).VlanVid(vlan), [FlowAction.PopVlan, .. enter]));
+            flows.Add(Flow(cookie, PipelineTable.Output, FlowPriority.Output.UplinkTagged,
+                Match.Any.OfNetwork(network).Reg(RegisterLayout.OutPort, uplink.Port.Value),
                 FlowAction.PushVlan(), FlowAction.SetVlan(vlan), FlowAction.Output(RegisterLayout.OutPort)));
         }
         else
         {
-            flows.Add(Flow(cookie, PipelineTable.Classifier, Untagged, Match.Any.From(uplink.Port), [.. enter]));
+            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UplinkUntagged, Match.Any.From(uplink.Port), [.. enter]));
         }
         AddResolution(flows, cookie, network, uplink);
         AddSources(flows, cookie, network, uplink);
@@ -83,17 +65,19 @@ public static class UplinkFlows
             flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.OwnResolution, address.IsV6
                 ? own.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Advertisement).IcmpV6Code(0).NdTarget(address.ToNet())
                 : own.Arp().ArpOp(2).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
-            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, ToPod, fromOutside.AsksFor(address), toPod));
+            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod, fromOutside.AsksFor(address), toPod));
             if (!address.IsV6)
-                flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, Announcement, Match.Any.From(pod.Port).AsksFor(address), [.. OutputTo(uplink)]));
+                flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkAnnouncement,
+                    Match.Any.From(pod.Port).AsksFor(address), [.. OutputTo(uplink)]));
             // The sender and the pod are on one LAN, so MACs and TTL stay unchanged.
-            flows.Add(Flow(cookie, PipelineTable.Forward, FromOutside, fromOutside.To(address),
+            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.UplinkFromOutside, fromOutside.To(address),
                 FlowAction.Load(RegisterLayout.OutPort, pod.Port.Value), Goto(AfterForward)));
         }
         // Match by MAC, because a neighbor advertisement may be sent to the pod's link-local address.
         if (pod.Addresses.Any(a => a.IsV6))
         {
-            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, ToPod, fromOutside.Icmp6().IcmpV6Type(NdType.Advertisement).EthDst(mac), toPod));
+            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod,
+                fromOutside.Icmp6().IcmpV6Type(NdType.Advertisement).EthDst(mac), toPod));
         }
         return flows.ToImmutable();
     }
@@ -113,18 +97,19 @@ public static class UplinkFlows
         var fromPod = Match.Any.OfSource(PacketSource.Pod).OfNetwork(network);
         var fromOutside = Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network);
         foreach (var outside in uplink.Outside)
-            flows.Add(Flow(cookie, table, OutsideAddress, fromPod.AsksFor(outside), [.. OutputTo(uplink)]));
+            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOutsideAddress, fromPod.AsksFor(outside), [.. OutputTo(uplink)]));
         foreach (var block in uplink.Blocks)
             flows.Add(Answer(cookie, network, block));
         foreach (var v6 in Families(network))
         {
             foreach (var resolve in Resolution(v6))
             {
-                flows.Add(Flow(cookie, table, OtherAddress, resolve(fromPod), [.. OutputTo(uplink)]));
-                flows.Add(Flow(cookie, table, OtherAddress, resolve(fromOutside)));
+                flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromPod), [.. OutputTo(uplink)]));
+                flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromOutside)));
             }
             // Admit any unicast MAC, because pods and external machines address each other directly.
-            flows.Add(Flow(cookie, table, ToOutside, Family(v6).OfNetwork(network).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
+            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkToOutside,
+                Family(v6).OfNetwork(network).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
         }
     }
 
@@ -133,7 +118,7 @@ public static class UplinkFlows
     {
         foreach (var outside in uplink.Outside)
         {
-            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, SourceOutside,
+            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkSourceOutside,
                 Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network).From(outside).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
         }
         foreach (var block in uplink.Blocks)
@@ -149,24 +134,25 @@ public static class UplinkFlows
     {
         const PipelineTable table = PipelineTable.Forward;
         FlowAction[] toUplink = [FlowAction.Load(RegisterLayout.OutPort, uplink.Port.Value), Goto(AfterForward)];
-        flows.Add(Flow(cookie, table, NotLocal, Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network)));
+        flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkNotLocal, Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network)));
         var fromPod = Match.Any.OfSource(PacketSource.Pod).OfNetwork(network);
         foreach (var outside in uplink.Outside)
-            flows.Add(Flow(cookie, table, OutsideInBlock, fromPod.To(outside), toUplink));
+            flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkOutsideInBlock, fromPod.To(outside), toUplink));
         // The virtual router answers for the whole block, also for addresses that no pod has now.
         foreach (var block in uplink.Blocks)
-            flows.Add(Flow(cookie, table, UnusedAddress, fromPod.To(block)));
+            flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkUnusedAddress, fromPod.To(block)));
         foreach (var v6 in Families(network))
-            flows.Add(Flow(cookie, table, ToUplink, Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), toUplink));
+            flows.Add(Flow(cookie, table, FlowPriority.Forward.ToUplink, Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), toUplink));
     }
 
     private static IEnumerable<bool> Families(NetworkParameters network) => network.ClusterCidrs.Select(c => c.IsV6).Distinct().Order();
 
     private static Flow Answer(Cookie cookie, NetworkParameters network, Cidr block) =>
-        ArpNdResponder.Answer(cookie, PodAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), network, block);
+        ArpNdResponder.Answer(cookie, FlowPriority.ArpNdResponder.UplinkPodAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), network, block);
 
     private static Flow DropSpoofed(Cookie cookie, NetworkParameters network, Cidr block) =>
-        Flow(cookie, PipelineTable.ArpNdResponder, SourceInBlock, Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network).From(block));
+        Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkSourceInBlock,
+            Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network).From(block));
 
     private static ActionList OutputTo(Uplink uplink) =>
         [FlowAction.Load(RegisterLayout.OutPort, uplink.Port.Value), Goto(PipelineTable.Output)];

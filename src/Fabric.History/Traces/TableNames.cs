@@ -1,6 +1,5 @@
 using System.Globalization;
 using Fabric.Entities;
-using Fabric.Messages;
 
 namespace Fabric.History;
 
@@ -9,6 +8,5 @@ public static class TableNames
 {
     public static string Of(byte table) => Enum.IsDefined((PipelineTable)table)
         ? ((PipelineTable)table).ToString()
-        : InstalledFeatures.Of<IFlowOwner>().Select(feature => feature.NameOfTable((PipelineTable)table)).OfType<string>().FirstOrDefault()
-            ?? table.ToString(CultureInfo.InvariantCulture);
+        : FeatureTable.All.FirstOrDefault(known => (byte)known.Number == table)?.Name ?? table.ToString(CultureInfo.InvariantCulture);
 }

@@ -5,7 +5,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.DomainNames;
 
 /// <summary>The tables, register bits and meters that domain names use in the pipeline (docs/ovs-pipeline.md).</summary>
-public static class DnsLayout
+public sealed class DnsLayout : IFeatureTables
 {
     /// <summary>Holds the lease: for each trusted resolver, a flow that expires unless the agent renews it.</summary>
     public const PipelineTable LeaseTable = (PipelineTable)151;
@@ -32,4 +32,6 @@ public static class DnsLayout
 
     /// <summary>The cookie of the lease and of the addresses' flows.</summary>
     public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CauseSet.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
+
+    public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer")];
 }

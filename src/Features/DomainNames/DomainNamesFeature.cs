@@ -15,7 +15,7 @@ public static class DomainNamesFeature
     public const string Condition = "DomainNames";
 
     public static IContribution[] ForJournals() =>
-        [new DnsEvents(), DnsState.Empty, DnsHistory.Instance, new DnsFlowOwner(), new DnsTrace(), new ResolvedNames()];
+        [new DnsEvents(), DnsState.Empty, new DnsLayout(), DnsHistory.Instance, new DnsFlowOwner(), new DnsTrace(), new ResolvedNames()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new DomainCommands()];
 }

@@ -8,7 +8,7 @@ public static class EgressFeature
 {
     public const FlowKind FlowKind = (FlowKind)6;
 
-    public static IContribution[] ForJournals() => [new EgressEvents(), EgressState.Empty, new EgressHistory(), new EgressTrace()];
+    public static IContribution[] ForJournals() => [new EgressEvents(), EgressState.Empty, new EgressLayout(), new EgressHistory(), new EgressTrace()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new EgressCommands()];
 }

@@ -8,7 +8,7 @@ public static class PolicyFeature
 {
     public const FlowKind FlowKind = (FlowKind)5;
 
-    public static IContribution[] ForJournals() => [new PolicyEvents(), PolicyState.Empty, new PolicyHistory(), new PolicyTrace()];
+    public static IContribution[] ForJournals() => [new PolicyEvents(), PolicyState.Empty, new PolicyLayout(), new PolicyHistory(), new PolicyTrace()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new PolicyCommands()];
 }

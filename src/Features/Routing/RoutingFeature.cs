@@ -11,7 +11,8 @@ public static class RoutingFeature
     /// <summary>Of the NodeNetwork.</summary>
     public const string Condition = "DirectRouting";
 
-    public static IContribution[] ForJournals() => [new RoutingEvents(), RoutingState.Empty, new RoutingHistory(), new DirectHops(), new RoutingInMesh()];
+    public static IContribution[] ForJournals() =>
+        [new RoutingEvents(), RoutingState.Empty, new RoutingLayout(), new RoutingHistory(), new DirectHops(), new RoutingInMesh()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new RoutingCommands()];
 }

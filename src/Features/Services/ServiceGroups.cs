@@ -22,19 +22,11 @@ public static class ServiceGroups
     // Up to this many hash values, one Open vSwitch datapath flow serves all connections with the same value.
     private const int HashValues = 128;
 
-    private static readonly FlowAction s_commit = FlowAction.Ct(commit: true, zoneField: OxmField.Registers[3][0, 15]);
-
-    /// <summary>reg0[6]: the Service has no endpoint, so the host must reject the connection.</summary>
-    public static Subfield Refused { get; } = OxmField.Registers[0][6, 6];
-
-    /// <summary>reg9: the number of the client's session affinity endpoint; 0: none.</summary>
-    public static Subfield KeptEndpoint { get; } = OxmField.Registers[9].All;
-
-    /// <summary>The highest bit of <see cref="KeptEndpoint"/>, which is set in every endpoint number.</summary>
-    public static Subfield IsKept { get; } = OxmField.Registers[9][31, 31];
+    private static readonly Subfield s_zone = OxmField.Registers[CoreRegisters.Zone][0, 15];
+    private static readonly FlowAction s_commit = FlowAction.Ct(commit: true, zoneField: s_zone);
 
     /// <summary>Looks the connection up in its network, whose zone is in reg3, as <see cref="PipelineTable.Conntrack"/> does.</summary>
-    public static FlowAction Track { get; } = FlowAction.Ct(zoneField: OxmField.Registers[3][0, 15], table: (byte)PipelineTable.ConntrackState);
+    public static FlowAction Track { get; } = FlowAction.Ct(zoneField: s_zone, table: (byte)PipelineTable.ConntrackState);
 
     /// <summary>The traffic policy that applies to pods and other in-cluster clients at an address of this kind.</summary>
     public static TrafficPolicy PolicyOf(ServiceFrontend frontend, ServiceAddressKind kind) =>
@@ -51,8 +43,9 @@ public static class ServiceGroups
         ArgumentNullException.ThrowIfNull(group);
         return group is { Type: GroupType.Select, Buckets.IsEmpty: false } && group.Buckets.All(bucket => bucket.Actions.FirstOrDefault() switch
         {
-            CtAction { Commit: true } ct => ct.Zone == NodeNetworks.ServiceZone || ct == s_commit,
-            SetFieldAction set => set.Field == KeptEndpoint.Field || set.Field == Refused.Field && set.Mask == UInt128.One << Refused.Offset,
+            CtAction { Commit: true } ct => ct.Zone == ServiceLayout.ServiceZone || ct == s_commit,
+            SetFieldAction set => set.Field == ServiceLayout.AffinityEndpoint.Field
+                || set.Field == ServiceLayout.Refused.Field && set.Mask == UInt128.One << ServiceLayout.Refused.Offset,
             GroupAction => true,
             null => group.Buckets.Length == 1,
             _ => false,
@@ -63,7 +56,7 @@ public static class ServiceGroups
     public static bool IsLearned(Flow flow)
     {
         ArgumentNullException.ThrowIfNull(flow);
-        return flow is { Table: (byte)PipelineTable.ServiceAffinity, IdleTimeout: > 0 }
+        return flow is { Table: (byte)ServiceLayout.AffinityTable, IdleTimeout: > 0 }
             && Cookie.TryRead(flow.Cookie, out var cookie) && cookie.Kind == ServicesFeature.FlowKind;
     }
 
@@ -75,8 +68,8 @@ public static class ServiceGroups
     }
 
     /// <summary>Translates a new connection to an endpoint.</summary>
-    public static FlowAction To(ServiceEndpoint endpoint) => FlowAction.Ct(commit: true, zone: NodeNetworks.ServiceZone,
-        table: (byte)PipelineTable.EndpointConntrack, nat: NatAction.Dst(endpoint.Address.ToNet(), portMin: endpoint.Port));
+    public static FlowAction To(ServiceEndpoint endpoint) => FlowAction.Ct(commit: true, zone: ServiceLayout.ServiceZone,
+        table: (byte)ServiceLayout.EndpointConntrackTable, nat: NatAction.Dst(endpoint.Address.ToNet(), portMin: endpoint.Port));
 
     /// <summary>
     /// Derives each endpoint's number from its address and port, so that it is stable when other endpoints change. On a collision, which has a probability of 1
@@ -100,14 +93,14 @@ public static class ServiceGroups
     {
         ImmutableArray<ServiceEndpoint> endpoints = [.. frontend.EndpointsBy(policy)];
         if (endpoints.IsEmpty && !frontend.DropsUnder(policy))
-            return [[FlowAction.Load(Refused, 1), Track]];
+            return [[FlowAction.Load(ServiceLayout.Refused, 1), Track]];
         // A pod's dropped attempt leaves a conntrack entry, as with kube-proxy, so that flow records have it.
         if (endpoints.IsEmpty)
             return [frontend.InternalPolicy == TrafficPolicy.Local ? [s_commit] : ActionList.Drop];
         return frontend.AffinitySeconds == 0
             ? [.. endpoints.Select(endpoint => ActionList.Create([To(endpoint)]))]
             : [.. Number(endpoints).Select(e => ActionList.Create(
-                [FlowAction.Load(KeptEndpoint, e.Number), FlowAction.Resubmit((byte)PipelineTable.EndpointDnat)]))];
+                [FlowAction.Load(ServiceLayout.AffinityEndpoint, e.Number), FlowAction.Resubmit((byte)ServiceLayout.EndpointDnatTable)]))];
     }
 
     private static IEnumerable<GroupDescription> Of(ServiceFrontend frontend, uint id, ImmutableArray<ActionList> choices)
@@ -119,10 +112,10 @@ public static class ServiceGroups
         var groups = Enumerable.Range(0, parts).Select(part => Group(id | (uint)(part + 1) << PartBits, choices[First(part)..First(part + 1)])).ToArray();
         return [.. groups, Group(id, [.. groups.Select(part => ActionList.Create([FlowAction.Group(part.Id)]))])];
 
-        GroupDescription Group(uint number, ImmutableArray<ActionList> among) =>
-            frontend.AffinitySeconds != 0 ? ByClient(number, among, frontend.IsV6)
-            : frontend.Protocol != PortRange.Udp || among.Length == 1 ? ByConnection(number, among)
-            : ByConnection(number, among) with { Selection = WithUdpPorts(number, isPart: number != id, frontend.IsV6) };
+        GroupDescription Group(uint number, ImmutableArray<ActionList> buckets) =>
+            frontend.AffinitySeconds != 0 ? ByClient(number, buckets, frontend.IsV6)
+            : frontend.Protocol != PortRange.Udp || buckets.Length == 1 ? ByConnection(number, buckets)
+            : ByConnection(number, buckets) with { Selection = WithUdpPorts(number, isPart: number != id, frontend.IsV6) };
     }
 
     /// <summary>Open vSwitch's default hashes leave out UDP ports, so all sockets of a client would get the same endpoint.</summary>

@@ -13,7 +13,7 @@ public static class ServicesFeature
 
     public static IContribution[] ForJournals() =>
     [
-        new ServiceEvents(), ServiceState.Empty, ServiceHistory.Instance,
+        new ServiceEvents(), ServiceState.Empty, new ServiceLayout(), ServiceHistory.Instance,
         new ServiceFlowOwner(), new ServiceGroupOwner(), new ServiceTrace(), new ServiceDifference(),
     ];
 

@@ -6,6 +6,7 @@ using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,6 +17,13 @@ namespace Fabric.DomainNames.Agent;
 public sealed class DomainNamesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => DnsOptions.Specs;
+
+    public override Reservations Reservations => new Reservations("DomainNames")
+        .CookieKinds(DomainNamesFeature.FlowKind)
+        .Tables(new DnsLayout().Tables)
+        .DnsPriorities()
+        .Bits(DnsLayout.IsHeld, DnsLayout.IsResent)
+        .Range(NumberKind.Meter, DnsFlows.FirstMeter, DnsFlows.LastMeter);
 
     public static IContribution[] ForAgent() => [.. DomainNamesFeature.ForJournals(), new DomainNamesAgentFeature()];
 

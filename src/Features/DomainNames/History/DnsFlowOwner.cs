@@ -13,13 +13,6 @@ internal sealed class DnsFlowOwner : IFlowOwner
 
     public string? Describe(PersistenceId owner) => null;
 
-    public string? NameOfTable(PipelineTable table) => table switch
-    {
-        DnsLayout.LeaseTable => "DnsLease",
-        DnsLayout.AnswerTable => "DnsAnswer",
-        _ => null,
-    };
-
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([owner]);
 }

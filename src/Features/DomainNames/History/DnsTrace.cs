@@ -32,13 +32,13 @@ internal sealed class DnsTrace : ITraceStep
     /// <summary>The agent delivers a held answer. A denied packet ends at its policy's flow, and not in the table that copies it.</summary>
     public PacketTrace Complete(PacketTrace trace)
     {
-        if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PipelineTable.EgressDenied }])
+        if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PolicyLayout.EgressDeniedTable }])
             return new PacketTrace(trace.Steps[..^1], new TraceVerdict.Dropped(DropReason.ByFlow, verdict.Table, verdict));
 
         if (trace is not { Verdict: TraceVerdict.Dropped, Steps: [.., { Table: (byte)DnsLayout.AnswerTable, Flow: { } hold } last] })
             return trace;
 
-        var port = new Ovs.OpenFlow.OfPort((uint)last.Before[OxmField.Registers[1]]);
+        var port = new Ovs.OpenFlow.OfPort((uint)last.Before[OxmField.Registers[CoreRegisters.OutPort]]);
         return trace with { Verdict = new TraceVerdict.Sent([new TraceOutput(port, last.After, hold)]) };
     }
 

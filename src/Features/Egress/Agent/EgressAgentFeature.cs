@@ -1,7 +1,9 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
+using Fabric.Linux.Nftables;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -11,6 +13,15 @@ namespace Fabric.Egress.Agent;
 public sealed class EgressAgentFeature : AgentFeature
 {
     public override CauseRule Causes => EgressPlan.Causes;
+
+    public override Reservations Reservations => new Reservations("Egress")
+        .CookieKinds(EgressFeature.FlowKind)
+        .Tables(new EgressLayout().Tables)
+        .EgressPriorities()
+        .Bits(EgressLayout.IsFromTunnel, EgressLayout.Redirected, EgressLayout.Number, EgressLayout.CtViaEgress)
+        .Range(NumberKind.PacketMark, NodeEgress.FirstMark, NodeEgress.FirstMark + EgressNumber.Max)
+        .Range(NumberKind.RoutingTable, EgressRoutes.FirstTable, uint.MaxValue)
+        .Numbers(NumberKind.RoutingRule, EgressRoutes.Priority);
 
     public static IContribution[] ForAgent() => [.. EgressFeature.ForJournals(), new EgressAgentFeature()];
 

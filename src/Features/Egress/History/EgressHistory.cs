@@ -19,13 +19,6 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
         _ => null,
     };
 
-    public string? NameOfTable(PipelineTable table) => table switch
-    {
-        EgressLayout.RedirectTable => "EgressRedirect",
-        EgressLayout.AddressTable => "EgressAddress",
-        _ => null,
-    };
-
     // An EgressAddress has no stream of its own on a node: the node's stream records all of them.
     public async Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         owner.Kind == EgressChanged.StreamKind ? [ClusterObserver.Id(owner)]

@@ -47,7 +47,7 @@ internal sealed class EgressTrace : ITraceStep
             return null;
         if (flow.Table == (byte)PipelineTable.Forward)
             return "it is not known yet whether an EgressAddress selects the pod";
-        if (flow.Match.Find(OxmField.Registers[10]) is not { } number || WayOf(node, (ushort)number.Value) is not { } way)
+        if (flow.Match.Find(EgressLayout.Number.Field) is not { } number || WayOf(node, (ushort)number.Value) is not { } way)
             return null;
         var isV6 = IsV6(packet);
         return way.ExitOf(isV6) is not { } exit ? $"EgressAddress {way.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"

@@ -4,6 +4,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
 using Fabric.Messages;
@@ -17,6 +18,13 @@ public sealed class EncryptionAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => EncryptionOptions.Specs;
 
     public override CauseRule Causes => PlaintextFlows.Causes;
+
+    public override Reservations Reservations => new Reservations("Encryption")
+        .CookieKinds(EncryptionFeature.FlowKind)
+        .EncryptionPriorities()
+        .Numbers(NumberKind.PacketMark, DecryptedMark.Value)
+        .Numbers(NumberKind.RoutingTable, WireGuardRoutes.Table)
+        .Range(NumberKind.RoutingRule, 1, WireGuardRoutes.MaxPriority);
 
     public static IContribution[] ForAgent() => [.. EncryptionFeature.ForJournals(), new EncryptionAgentFeature()];
 

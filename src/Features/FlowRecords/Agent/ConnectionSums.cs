@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -36,7 +36,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
 
     public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
     {
-        if (key.Zone == DefaultZone || key.Zone is 0 or ConntrackLayout.ServiceZone)
+        if (key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone)
             key = key with { Source = Admit(key.Source, at), Target = Admit(key.Target, at) };
         if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
         {

@@ -1,6 +1,7 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Policy.Agent;
@@ -12,6 +13,8 @@ namespace Fabric.FlowRecords.Agent;
 public sealed class FlowRecordsAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => FlowRecordOptions.Specs;
+
+    public override Reservations Reservations => new Reservations("FlowRecords").FlowRecordPriorities();
 
     public static IContribution[] ForAgent() => [.. FlowRecordsFeature.ForJournals(), new FlowRecordsAgentFeature()];
 

@@ -27,8 +27,8 @@ internal sealed record NodeSnapshot(NodeState State, ImmutableDictionary<(Networ
 /// <param name="notMasqueraded">Destinations for which a pod keeps its own source address.</param>
 internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasqueraded)
 {
-    // Bits of ct_mark, as in ConntrackLayout.
-    private const uint FromGateway = 1, ToService = 2;
+    // Masks for ct_mark.
+    private static readonly uint s_fromGateway = 1u << ConntrackLayout.FromGateway.Offset, s_toService = 1u << ServiceLayout.CtToService.Offset;
 
     /// <summary>Longer than the interval between two listings of a long-lived connection.</summary>
     private static readonly TimeSpan s_translated = TimeSpan.FromMinutes(5);
@@ -97,7 +97,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     private TrafficFlow? Resolve(ConnectionKey key, ConnectionSum sum, BridgeEvent.BridgeConfigured bridge)
     {
-        var isDefault = key.Zone == bridge.ConntrackZone || key.Zone is 0 or ConntrackLayout.ServiceZone;
+        var isDefault = key.Zone == bridge.ConntrackZone || key.Zone is 0 or ServiceLayout.ServiceZone;
         var (from, to) = isDefault ? (null, null) : (NetworkOf(key.Zone, key.Source), NetworkOf(key.Zone, key.Target));
         if (!isDefault && to is null)
             return null;
@@ -119,7 +119,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     private bool IsRecorded(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)
     {
-        if (key.DroppedAt is not null || key.Zone == ConntrackLayout.ServiceZone)
+        if (key.DroppedAt is not null || key.Zone == ServiceLayout.ServiceZone)
             return true;
         if (key is { Zone: 0, Asked: var (address, port) })
         {
@@ -131,9 +131,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             return true;
         }
         // To kube-proxy, and back from it.
-        var isHostLeg = IsOwnPod(flow.Source) && ((key.Mark & FromGateway) != 0
+        var isHostLeg = IsOwnPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
             || !key.IsUntranslated && _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
-        return (key.Mark & ToService) == 0 && !isHostLeg
+        return (key.Mark & s_toService) == 0 && !isHostLeg
             && (IsOwnPod(flow.Source) || IsOwnPod(flow.Target) || flow.Source.Node == node && flow.Target.Kind == TrafficEndKind.Pod);
     }
 
@@ -161,7 +161,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     /// <summary>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</summary>
     private IpAddress? MasqueradeOf(ConnectionKey key, TrafficFlow flow, BridgeEvent.BridgeConfigured bridge) =>
-        key.Zone == ConntrackLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
+        key.Zone == ServiceLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
             ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
 
     private IpAddress? OutboundSourceOf(TrafficFlow flow) =>

@@ -1,9 +1,9 @@
 using System.Numerics;
-using Fabric.Datapath.Pipeline;
 using Fabric.Linux;
 using Fabric.Linux.Conntrack;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -150,7 +150,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     {
         var (zone, protocol, original, reply) = report.Entry;
         var isTranslated = !original.Destination.Equals(reply.Source) || original.DestinationPort != reply.SourcePort;
-        if (zone == 0 && !isTranslated || zone == ConntrackLayout.MasqueradeZone)
+        if (zone == 0 && !isTranslated || zone == ServiceLayout.MasqueradeZone)
             return null;
         return new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
         {

@@ -1,6 +1,6 @@
-using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.Unixctl;
+using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -50,7 +50,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     private void Count(TrackedEntry entry, HashSet<long> present, bool isBaseline, DateTimeOffset now)
     {
         var c = entry.Connection;
-        if (c.Zone is 0 or ConntrackLayout.MasqueradeZone)
+        if (c.Zone is 0 or ServiceLayout.MasqueradeZone)
             return;
         var (source, asked, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
         var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, asked) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;

@@ -1,6 +1,7 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,12 @@ public sealed class PolicyAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => PolicyOptions.Specs;
 
     public override CauseRule Causes => PolicyFlowSource.Causes;
+
+    public override Reservations Reservations => new Reservations("Policy")
+        .CookieKinds(PolicyFeature.FlowKind)
+        .Tables(new PolicyLayout().Tables)
+        .PolicyPriorities()
+        .Bits(PolicyLayout.IngressRound, PolicyLayout.EgressRound);
 
     public static IContribution[] ForAgent() => [.. PolicyFeature.ForJournals(), new PolicyAgentFeature()];
 

@@ -4,6 +4,7 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,6 +17,15 @@ public sealed class RoutingAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => RoutingOptions.Specs;
 
     public override CauseRule Causes => RoutingPlan.Causes;
+
+    public override Reservations Reservations => new Reservations("Routing")
+        .CookieKinds(RoutingFeature.FlowKind)
+        .Tables(new RoutingLayout().Tables)
+        .RoutingPriorities()
+        .Bits(RoutingLayout.Direct, RoutingLayout.Oversize, RoutingLayout.Refragmented)
+        .Numbers(NumberKind.PacketMark, RoutingLayout.DirectMark, RoutingLayout.OversizeMark)
+        .Numbers(NumberKind.RoutingTable, DirectRoutes.NeighborTable, DirectRoutes.OversizeTable, DirectRoutes.BridgeTable)
+        .Numbers(NumberKind.RoutingRule, DirectRoutes.NeighborPriority, DirectRoutes.OversizePriority, DirectRoutes.BridgePriority);
 
     public static IContribution[] ForAgent() => [.. RoutingFeature.ForJournals(), new RoutingAgentFeature()];
 

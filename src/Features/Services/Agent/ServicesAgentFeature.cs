@@ -1,6 +1,7 @@
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,14 @@ public sealed class ServicesAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => ServiceOptions.Specs;
 
     public override CauseRule Causes => ServiceFlowSource.Causes;
+
+    public override Reservations Reservations => new Reservations("Services")
+        .CookieKinds(ServicesFeature.FlowKind)
+        .Tables(new ServiceLayout().Tables)
+        .ServicePriorities()
+        .Bits(ServiceLayout.Refused, ServiceLayout.Masqueraded, ServiceLayout.HostReply, ServiceLayout.ZoneChecked, ServiceLayout.LookedUp,
+            ServiceLayout.PortChecked, ServiceLayout.Reordered, ServiceLayout.AffinityEndpoint, ServiceLayout.CtToService, ServiceLayout.CtMasqueraded)
+        .Numbers(NumberKind.ConntrackZone, ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone);
 
     public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStart()];
 

@@ -2,6 +2,7 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -11,6 +12,8 @@ namespace Fabric.VirtualIps.Agent;
 public sealed class VirtualIpsAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => VirtualIpOptions.Specs;
+
+    public override Reservations Reservations => new Reservations("VirtualIps").PacketMarkBits(ManagedAddress.PacketMark);
 
     public static IContribution[] ForAgent() => [.. VirtualIpsFeature.ForJournals(), new VirtualIpsAgentFeature()];
 

@@ -3,6 +3,7 @@ using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Fabric.Policy;
 using static Fabric.Datapath.Pipeline.PipelineSteps;
 
 namespace Fabric.DomainNames.Agent;
@@ -13,11 +14,11 @@ internal static class DnsFlows
     /// <summary>After a crash of the agent, held answers are lost for this long. Resolvers retry after 1 to 5 s.</summary>
     public const ushort LeaseSeconds = 2;
 
-    /// <summary>In Output, it is below the flows that undo translations.</summary>
-    private const ushort AnswerPriority = 300, HeldPriority = 200, FragmentPriority = 150, CopyPriority = 100;
-
     /// <summary>A port's number is below this, and is the id of its bandwidth meter.</summary>
-    private const uint MeterStride = 0x8000;
+    private const uint MeterStride = CoreReservations.LastPortMeter + 1;
+
+    /// <summary>Each port has one meter for answers, and one for denied packets.</summary>
+    public const uint FirstMeter = MeterStride, LastMeter = 3 * MeterStride - 1;
 
     public static FlowMod EndLease { get; } = FlowMod.Delete((byte)DnsLayout.LeaseTable);
 
@@ -30,7 +31,7 @@ internal static class DnsFlows
         .. resolvers.Select(resolver => new LearnAction((byte)DnsLayout.LeaseTable, LearnedPart.Match(OxmField.EthType, resolver.IsV6 ? 0x86ddu : 0x0800),
             LearnedPart.Match(resolver.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, resolver.Bits), LearnedPart.Load(DnsLayout.IsHeld, 1))
         {
-            Priority = HeldPriority, HardTimeout = LeaseSeconds, Cookie = DnsLayout.Cookie,
+            Priority = DnsPriority.DnsLease.Lease, HardTimeout = LeaseSeconds, Cookie = DnsLayout.Cookie,
         }),
     ]);
 
@@ -50,22 +51,24 @@ internal static class DnsFlows
         ];
         var readLease = FlowAction.Resubmit((byte)DnsLayout.LeaseTable);
         foreach (var match in answers)
-            yield return Flow(cookie, PipelineTable.Output, AnswerPriority, match, readLease, Goto(DnsLayout.AnswerTable));
+            yield return Flow(cookie, PipelineTable.Output, DnsPriority.Output.Answer, match, readLease, Goto(DnsLayout.AnswerTable));
 
-        yield return Flow(cookie, DnsLayout.AnswerTable, CopyPriority, toPod, FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort),
-            toAgent);
+        yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Copy, toPod,
+            FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort), toAgent);
         if (pod.IsHeld)
-            yield return Flow(cookie, DnsLayout.AnswerTable, HeldPriority, toPod.Reg(DnsLayout.IsHeld, 1), toAgent);
+            yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Held, toPod.Reg(DnsLayout.IsHeld, 1), toAgent);
         if (pod.IsHeld && hasMeters)
         {
-            yield return Flow(cookie, PipelineTable.EgressDenied, CopyPriority, Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
+            yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy,
+                Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
                 new ControllerAction(controller, DeniedMeter(pod).Id));
         }
     }
 
     /// <summary>The flows that all watched pods share: later fragments that are not from a trusted resolver go straight on.</summary>
     public static IEnumerable<Flow> ForBridge(NetworkParameters network) => LaterFragments(network, Match.Any.Reg(DnsLayout.IsHeld, 0)).Select(other => Flow(
-        new Cookie(DomainNamesFeature.FlowKind, network.CauseSet), DnsLayout.AnswerTable, FragmentPriority, other, FlowAction.Output(RegisterLayout.OutPort)));
+        new Cookie(DomainNamesFeature.FlowKind, network.CauseSet), DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Fragment,
+            other, FlowAction.Output(RegisterLayout.OutPort)));
 
     /// <summary>Sends a pod's packet through the pipeline again.</summary>
     public static PacketOut Resend(uint port, ReadOnlyMemory<byte> frame) =>

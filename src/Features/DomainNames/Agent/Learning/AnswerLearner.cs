@@ -184,7 +184,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private static bool HaveSameRules(PolicyState one, PolicyState other) => ReferenceEquals(one.Rules, other.Rules) && ReferenceEquals(one.Pods, other.Pods);
 
-    private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PipelineTable.EgressDenied;
+    private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PolicyLayout.EgressDeniedTable;
 
     private static bool IsSet(PacketIn packet, Subfield bit) => (Value(packet, bit.Field) >> bit.Offset & 1) != 0;
 

@@ -28,14 +28,14 @@ public static class EgressFlows
         var cookie = new Cookie(EgressFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         // A peer may send replies with any source address, so packets that are not replies are dropped.
-        Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.NotReply,
+        Add(PipelineTable.ConntrackState, EgressPriority.ConntrackState.NotReply,
             OfPeer(Match.Any).Reg(EgressLayout.Number, 0).CtState(CtStates.Trk, CtStates.Rpl));
         foreach (var block in network.ClusterCidrs)
-            Add(PipelineTable.Forward, FlowPriority.Forward.EgressToCluster, OfPeer(Match.Any.OfNetwork(network)).To(block));
-        Add(PipelineTable.Forward, FlowPriority.Forward.EgressOfPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(EgressLayout.AddressTable));
+            Add(PipelineTable.Forward, EgressPriority.Forward.PeerToCluster, OfPeer(Match.Any.OfNetwork(network)).To(block));
+        Add(PipelineTable.Forward, EgressPriority.Forward.FromPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(EgressLayout.AddressTable));
         foreach (var block in inside.Distinct().Where(i => gateway.PodCidrs.Any(own => own.IsV6 == i.IsV6)))
         {
-            Add(PipelineTable.Forward, FlowPriority.Forward.NotOutside, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
+            Add(PipelineTable.Forward, EgressPriority.Forward.Exempt, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
                 [.. ToGateway(network, gateway, AfterForward)]);
         }
         Add(EgressLayout.RedirectTable, FlowPriority.Default, Match.Any);
@@ -46,14 +46,16 @@ public static class EgressFlows
             var known = OfPeer(Family(v6));
             Commit(known.CtState(CtStates.New | CtStates.Trk));
             // An earlier connection with these addresses and ports may have taken a different path, as in BridgeFlows.
-            Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.ViaEgress, 0));
+            Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(EgressLayout.CtViaEgress, 0));
         }
-        Add(PipelineTable.Output, FlowPriority.Output.EgressReply, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.ViaEgress, 1),
+        Add(PipelineTable.Output, EgressPriority.Output.Reply, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(EgressLayout.CtViaEgress, 1),
             FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Output(RegisterLayout.OutPort));
         return flows.ToImmutable();
 
-        void Commit(Match match) => Add(PipelineTable.Commit, FlowPriority.Commit.Egress, match,
-            FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec: [FlowAction.Load(OxmField.CtMark[0, 3], 8)]), Goto(PipelineTable.Output));
+        void Commit(Match match) => Add(PipelineTable.Commit, EgressPriority.Commit.FromPeer, match,
+            FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone,
+                exec: [FlowAction.Load(EgressLayout.CtReplyPath, 1u << EgressLayout.CtViaEgress.Offset)]),
+            Goto(PipelineTable.Output));
 
         void Add(PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
             flows.Add(Flow(cookie, table, priority, match, actions));
@@ -74,7 +76,7 @@ public static class EgressFlows
         {
             var from = PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), vtep, own);
             yield return EgressRedirects.ForPeer(network, peer, from);
-            yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.EgressReply, from.TunId(EgressLayout.AnswerKey.Value), [.. enter]);
+            yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.AnswerKey.Value), [.. enter]);
             foreach (var block in peer.PodCidrs)
             {
                 yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
@@ -93,7 +95,7 @@ public static class EgressFlows
             ? [FlowAction.Load(EgressLayout.Number, known.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
                 Goto(EgressLayout.AddressTable)]
             : ActionList.Drop;
-        return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, FlowPriority.Forward.EgressOfPod,
+        return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, EgressPriority.Forward.FromPod,
             Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
     }
 
@@ -121,7 +123,7 @@ public static class EgressFlows
     private static Match Of(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
 
     private static Flow Exit(Match match, ulong causeSet, params ReadOnlySpan<FlowAction> actions) =>
-        Flow(new Cookie(EgressFeature.FlowKind, causeSet), EgressLayout.AddressTable, EgressLayout.ExitPriority, match, actions);
+        Flow(new Cookie(EgressFeature.FlowKind, causeSet), EgressLayout.AddressTable, EgressPriority.EgressAddress.Exit, match, actions);
 
     private static Match OfPeer(Match match) => match.Reg(EgressLayout.IsFromTunnel, 1);
 }

@@ -52,15 +52,15 @@ public static class EgressRedirects
             .Select(end => LearnedPart.Load(end.Field, end.Value)),
         ])
         {
-            Cookie = new Cookie(EgressFeature.FlowKind, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
+            Priority = EgressPriority.EgressRedirect.Learned, Cookie = new Cookie(EgressFeature.FlowKind, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
         };
-        return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, FlowPriority.Classifier.EgressRedirect,
+        return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, EgressPriority.Classifier.Redirect,
             from.TunId(EgressLayout.AnswerKey.Value).EthType(EtherType), learn);
     }
 
     /// <summary>Sends a packet to the tunnel endpoint that a learned flow has set.</summary>
     internal static Flow Follow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
-        cookie, EgressLayout.AddressTable, EgressLayout.RedirectedPriority, Family(v6).Reg(EgressLayout.Redirected, 1),
+        cookie, EgressLayout.AddressTable, EgressPriority.EgressAddress.Redirected, Family(v6).Reg(EgressLayout.Redirected, 1),
         [
             .. PeerFlows.ToTunnel(network,
                 [FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Move(EgressLayout.Number, OxmField.TunId[0, 11])]),

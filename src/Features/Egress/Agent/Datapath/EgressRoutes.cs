@@ -13,10 +13,10 @@ namespace Fabric.Egress.Agent;
 public static class EgressRoutes
 {
     /// <summary>Before the main table, and before the rules that <c>ip rule add</c> numbers downward from there.</summary>
-    private const uint Priority = 6_417;
+    internal const uint Priority = 6_417;
 
     /// <summary>An interface's table has this number plus the interface's index.</summary>
-    private const uint FirstTable = 0xFAB1_0000;
+    internal const uint FirstTable = 0xFAB1_0000;
 
     private const byte Static = 4;
 

@@ -38,6 +38,6 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
             from others in CidrSets.Subtract(cluster, gateway.PodCidrs.Where(cluster.Contains))
             select unmarked.From(gateway.Port).From(others);
         return routed.Prepend(unmarked.From(network.TunnelPort))
-            .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Plaintext, match));
+            .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, EncryptionPriority.Classifier.Plaintext, match));
     }
 }

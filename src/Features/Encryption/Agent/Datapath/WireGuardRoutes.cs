@@ -13,10 +13,10 @@ namespace Fabric.Encryption.Agent;
 /// </remarks>
 internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings settings)
 {
-    private const uint Table = 0xFAB0_0004;
+    internal const uint Table = 0xFAB0_0004;
 
     /// <summary>Before the rules of direct routing.</summary>
-    private const uint MaxPriority = 6_413;
+    internal const uint MaxPriority = 6_413;
 
     /// <returns>A sentence for each change.</returns>
     public static IEnumerable<string> Remove(RouteNetlink host)

@@ -11,9 +11,6 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Copies ICMP "destination unreachable" to the agent, because conntrack does not record it. Without meters there are no copies.</summary>
 internal sealed class IcmpErrorFlows : IFlowSource
 {
-    /// <summary>Below the flows that commit connections.</summary>
-    private const ushort Priority = 10;
-
     private const byte Unreachable = 3, UnreachableV6 = 1;
 
     /// <summary>It sorts after the other owners, so that a change of flows is named after one of those.</summary>
@@ -29,7 +26,7 @@ internal sealed class IcmpErrorFlows : IFlowSource
 
     private static IEnumerable<Flow> For(NetworkParameters network) =>
         from error in new[] { Match.Any.Icmp().IcmpType(Unreachable), Match.Any.Icmp6().IcmpV6Type(UnreachableV6) }
-        select PipelineSteps.Flow(new Cookie(FlowKind.Bridge, network.CauseSet), PipelineTable.Commit, Priority,
+        select PipelineSteps.Flow(new Cookie(FlowKind.Bridge, network.CauseSet), PipelineTable.Commit, FlowRecordPriority.Commit.IcmpError,
             error.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk), new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0),
             PipelineSteps.Goto(PipelineTable.Output));
 }

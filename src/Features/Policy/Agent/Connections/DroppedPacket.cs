@@ -31,7 +31,7 @@ public readonly record struct DroppedPacket(
             return null;
         var (connection, sourcePort) = ConnectionOf(packet);
         return new DroppedPacket(direction.Value, Register(RegisterLayout.Network), (ushort)Register(RegisterLayout.Zone), connection, sourcePort,
-            Register(RegisterLayout.ServiceGroup) & RegisterLayout.FrontendMask, Math.Max(0, packet.Length - EthernetHeaderBytes));
+            Register(RegisterLayout.SelectGroup) & RegisterLayout.FrontendMask, Math.Max(0, packet.Length - EthernetHeaderBytes));
 
         uint Register(Subfield register) => (uint)(packet.Metadata.Find(register.Field)?.Value ?? 0);
     }

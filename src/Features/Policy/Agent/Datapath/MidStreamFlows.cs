@@ -16,7 +16,7 @@ internal static class MidStreamFlows
 {
     /// <summary>Sends these packets to the mid-stream table while policies select any pod.</summary>
     internal static IEnumerable<PolicyPart> OfAll() => new[] { false, true }.Select(v6 => new PolicyPart(PolicyOwner.Node,
-        Key(PipelineTable.ConntrackState, FlowPriority.ConntrackState.MidStream,
+        Key(PipelineTable.ConntrackState, PolicyPriority.ConntrackState.MidStream,
             Family(v6).NwProto(PortRange.Tcp).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn)),
         0, [Goto(PipelineTable.MidStream)]));
 
@@ -38,13 +38,13 @@ internal static class MidStreamFlows
                 { Ports: { } ports } => ports.Select(port => from.TpSrc(port)),
                 _ => [from.TpDst(FirstClient, FirstClient)],
             })
-                yield return Part(FlowPriority.MidStream.FromServer, match, ActionList.Drop);
+                yield return Part(PolicyPriority.MidStream.FromServer, match, ActionList.Drop);
         }
         if (!judged.Contains(PolicyDirection.Egress))
             yield break;
         foreach (var port in servers?.Ports ?? [])
-            yield return Part(FlowPriority.MidStream.ToServer, to.TpDst(port), [Goto(AfterConntrackState)]);
-        yield return Part(FlowPriority.MidStream.ToClient, servers is { Ports: null } ? to.TpDst(FirstClient, FirstClient) : to, ActionList.Drop);
+            yield return Part(PolicyPriority.MidStream.ToServer, to.TpDst(port), [Goto(AfterConntrackState)]);
+        yield return Part(PolicyPriority.MidStream.ToClient, servers is { Ports: null } ? to.TpDst(FirstClient, FirstClient) : to, ActionList.Drop);
 
         PolicyPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
     }

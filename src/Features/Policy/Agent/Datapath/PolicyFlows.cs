@@ -58,7 +58,7 @@ internal static class PolicyFlows
     {
         var (table, round) = (RulePosition.TableOf(direction, PolicyTier.NetworkPolicy), RoundOf(direction));
         return Enumerable.Range(0, last).Select(number => new PolicyPart(PolicyOwner.Rounds,
-            Key(table, FlowPriority.Policy.NextRound, Match.Any.Reg(round, (uint)number)), 0,
+            Key(table, PolicyPriority.Rules.NextRound, Match.Any.Reg(round, (uint)number)), 0,
             [FlowAction.Load(round, (uint)number + 1), FlowAction.Resubmit((byte)table)]));
     }
 
@@ -67,7 +67,7 @@ internal static class PolicyFlows
         PolicyOwner.Rounds, rule, place, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), place.Clauses);
 
     private static Subfield RoundOf(PolicyDirection direction) =>
-        direction == PolicyDirection.Egress ? RegisterLayout.EgressRound : RegisterLayout.IngressRound;
+        direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
     /// <summary>A member of one of the sets that the rule names.</summary>
     internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition place, PolicyPeer peer, bool isUserspace) =>
@@ -97,7 +97,7 @@ internal static class PolicyFlows
             {
                 yield return place.Clauses == 1
                     ? new PolicyPart(owner, Key(place.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
-                        ? FlowPriority.Policy.AllOfPort : place.Priority, match), rule.Id, place.Verdict)
+                        ? PolicyPriority.Rules.AllOfPort : place.Priority, match), rule.Id, place.Verdict)
                     : Clause(owner, rule, place, match, 1);
             }
         }
@@ -116,7 +116,7 @@ internal static class PolicyFlows
     internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> Undecided(PodPolicies pod, Vni network, IpAddress address)
     {
         var (tier, priority) = pod.IsClosed
-            ? (PolicyTier.Admin, FlowPriority.Policy.Closed) : (PolicyTier.Baseline, FlowPriority.Policy.Isolated);
+            ? (PolicyTier.Admin, PolicyPriority.Rules.Closed) : (PolicyTier.Baseline, PolicyPriority.Rules.Isolated);
         if (pod.IsClosed || pod.IsEgressIsolated)
             yield return Of(PolicyDirection.Egress);
         if (pod.IsClosed || pod.IsIngressIsolated)
@@ -131,13 +131,13 @@ internal static class PolicyFlows
     {
         foreach (var block in bridge.PodCidrs)
         {
-            yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.IngressAdmin, FlowPriority.Policy.OwnNode,
+            yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.IngressAdmin, PolicyPriority.Rules.OwnNode,
                 PolicyMatches.Subject(PolicyDirection.Egress, bridge.Vni, GatewayEndpoint.IdentityOf(block))), 0, [Goto(PipelineTable.Commit)]);
         }
     }
 
     /// <summary>Traffic to Services in this range is evaluated against the endpoint that the host chooses, when the packet returns from the host.</summary>
-    internal static PolicyPart OfServices(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, FlowPriority.Policy.Service,
+    internal static PolicyPart OfServices(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
         PolicyMatches.Peer(PolicyDirection.Egress, addresses).Reg(RegisterLayout.Network, network.Value)), 0, [Goto(PipelineTable.Forward)]);
 
     /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>
@@ -146,7 +146,7 @@ internal static class PolicyFlows
     {
         var id = FirstServiceRuling + (uint)verdict.Number;
         var priority = (ushort)Math.Min(
-            FlowPriority.Policy.OutsideService + verdict.Number / RulePosition.RulesOfOnePriority, FlowPriority.Policy.Closed - 1);
+            PolicyPriority.Rules.OutsideService + verdict.Number / RulePosition.RulesOfOnePriority, PolicyPriority.Rules.Closed - 1);
         yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
         {
             PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
@@ -170,14 +170,14 @@ internal static class PolicyFlows
     internal static IEnumerable<PolicyPart> OfNodeAddresses(BridgeEvent.BridgeConfigured bridge, bool isClosed)
     {
         var (table, id) = NodeConjunction(isClosed);
-        yield return new PolicyPart(PolicyOwner.Node, Key(table, FlowPriority.Policy.OwnNode, Match.Any.ConjId(id)), 0, [Goto(PipelineTable.Forward)]);
+        yield return new PolicyPart(PolicyOwner.Node, Key(table, PolicyPriority.Rules.OwnNode, Match.Any.ConjId(id)), 0, [Goto(PipelineTable.Forward)]);
         foreach (var address in OwnAddresses.Of(bridge))
             yield return ToNode(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
     }
 
     /// <summary>Whether a part that belongs to no rule is an exemption from the rules, or continues to further allow rules.</summary>
     internal static bool OnlyAllows(PolicyPart part) =>
-        part.Owner == PolicyOwner.Rounds || part.Key.Priority is FlowPriority.Policy.OwnNode or FlowPriority.Policy.Service;
+        part.Owner == PolicyOwner.Rounds || part.Key.Priority is PolicyPriority.Rules.OwnNode or PolicyPriority.Rules.Service;
 
     /// <summary>Drops a packet. For logging, the agent gets a copy, rate-limited by <see cref="DropMeter"/>.</summary>
     internal static ActionList DropAnd(bool logs) => logs ? Copy : ActionList.Drop;
@@ -205,7 +205,7 @@ internal static class PolicyFlows
     private static PolicyPart ToNode(PersistenceId owner, Match match, bool isClosed, int clause)
     {
         var (table, id) = NodeConjunction(isClosed);
-        return new PolicyPart(owner, Key(table, FlowPriority.Policy.OwnNode, match), id, [FlowAction.Conjunction(id, clause, 2)]);
+        return new PolicyPart(owner, Key(table, PolicyPriority.Rules.OwnNode, match), id, [FlowAction.Conjunction(id, clause, 2)]);
     }
 
     private static (PipelineTable Table, uint Id) NodeConjunction(bool isClosed) =>

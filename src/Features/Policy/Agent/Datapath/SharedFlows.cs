@@ -14,7 +14,7 @@ internal sealed class SharedFlows(DropCopies copies)
 
     private bool _showsDenied;
 
-    /// <summary>Sets whether the flows that drop egress packets look them up in <see cref="PipelineTable.EgressDenied"/> first.</summary>
+    /// <summary>Sets whether the flows that drop egress packets look them up in <see cref="PolicyLayout.EgressDeniedTable"/> first.</summary>
     public void ShowDenied(bool shows)
     {
         if (shows == _showsDenied)
@@ -130,7 +130,7 @@ internal sealed class SharedFlows(DropCopies copies)
                 return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
 
             var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropAnd(copies == DropCopies.All);
-            return showsDenied ? [FlowAction.Resubmit((byte)PipelineTable.EgressDenied), .. drop] : drop;
+            return showsDenied ? [FlowAction.Resubmit((byte)PolicyLayout.EgressDeniedTable), .. drop] : drop;
         }
     }
 }

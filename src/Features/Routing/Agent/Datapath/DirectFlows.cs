@@ -20,26 +20,26 @@ public static class DirectFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
-        yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
+        yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
         // A probe must test both directions, so a reply through the tunnel does not count.
         foreach (var own in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
         {
             var tunneled = Match.Any.From(network.TunnelPort).OfNetwork(network).To(own);
-            yield return Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TunneledProbe,
+            yield return Flow(cookie, PipelineTable.Forward, RoutingPriority.Forward.TunneledProbe,
                 own.IsV6 ? tunneled.Icmp6().IcmpV6Type(EchoReplyV6) : tunneled.Icmp().IcmpType(EchoReply));
         }
         // The host's own packets enter and leave by the same port.
-        yield return Flow(cookie, PipelineTable.Output, FlowPriority.Output.DirectFromHost,
-            Match.Any.From(gateway.Port).Reg(RegisterLayout.OutPort, gateway.Port.Value).Reg(RegisterLayout.Direct, 1), FlowAction.ToInPort);
+        yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.DirectFromHost,
+            Match.Any.From(gateway.Port).Reg(RegisterLayout.OutPort, gateway.Port.Value).Reg(RoutingLayout.Direct, 1), FlowAction.ToInPort);
     }
 
     /// <summary>Accepts direct packets from one of a peer's pod CIDRs.</summary>
     public static Flow From(NetworkParameters network, Cidr peerCidr, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Classifier, FlowPriority.Classifier.Direct,
+        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Classifier, RoutingPriority.Classifier.Direct,
             FromUnderlay(network.Gateway!).From(peerCidr),
-            [FlowAction.Load(RegisterLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
+            [FlowAction.Load(RoutingLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
 
     /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside that a peer forwards have other sources, and stay in the tunnel.</summary>
@@ -53,9 +53,9 @@ public static class DirectFlows
     private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, FlowPriority.Forward.DirectPeer, match.OfNetwork(network),
+        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, RoutingPriority.Forward.DirectPeer, match.OfNetwork(network),
             FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Direct.Bits), FlowAction.SetField(OxmField.EthDst, network.Gateway!.Mac.Bits),
-            FlowAction.Load(RegisterLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
+            FlowAction.Load(RoutingLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
     }
 
     private static Match FromUnderlay(GatewayEndpoint gateway) => Match.Any.From(gateway.Port).EthSrc(RoutingMacs.Direct.ToEthAddr());

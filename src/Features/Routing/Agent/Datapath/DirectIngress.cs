@@ -32,7 +32,7 @@ internal static class DirectIngress
         {
             var (family, cluster) = (DirectRules.FamilyOf(own), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == own.IsV6)));
             text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {own} {family} saddr {{ {cluster} }}")
-                .Append(CultureInfo.InvariantCulture, $" meta mark set 0x{DirectRoutes.DirectMark:x} fib saddr . mark . iif oif exists meta mark set 0")
+                .Append(CultureInfo.InvariantCulture, $" meta mark set 0x{RoutingLayout.DirectMark:x} fib saddr . mark . iif oif exists meta mark set 0")
                 .Append(CultureInfo.InvariantCulture, $" ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n");
         }
         text.Append("    }\n");

@@ -8,17 +8,16 @@ namespace Fabric.Routing.Agent;
 
 /// <summary>The routing rules and tables of direct routing.</summary>
 /// <remarks>
-/// All packets to pods go into the bridge, except those that come out of it with <see cref="DirectMark"/>. These take a peer's address as their next hop,
-/// or else the main table. So the main table has only the underlay's own routes, and nothing is copied from it that could go stale.
+/// All packets to pods go into the bridge, except those that come out of it with <see cref="RoutingLayout.DirectMark"/>. These take a peer's address
+/// as their next hop, or else the main table. So the main table has only the underlay's own routes, and nothing is copied from it that
+/// could go stale.
 /// </remarks>
 public static class DirectRoutes
 {
-    public const uint DirectMark = 0xFAB3_0001, OversizeMark = 0xFAB3_0002;
-
-    private const uint NeighborTable = 0xFAB0_0001, OversizeTable = 0xFAB0_0002, BridgeTable = 0xFAB0_0003;
+    internal const uint NeighborTable = 0xFAB0_0001, OversizeTable = 0xFAB0_0002, BridgeTable = 0xFAB0_0003;
 
     /// <summary>Before the rules of Fabric's other features.</summary>
-    private const uint FirstPriority = 6_414;
+    internal const uint NeighborPriority = 6_414, OversizePriority = 6_415, BridgePriority = 6_416;
 
     private static readonly uint[] s_tables = [NeighborTable, OversizeTable, BridgeTable];
 
@@ -62,9 +61,9 @@ public static class DirectRoutes
 
     private static MarkRule[] RulesOf(AddressFamily family) =>
     [
-        new(family, FirstPriority, DirectMark, NeighborTable) { Protocol = MarkRule.KernelProtocol },
-        new(family, FirstPriority + 1, OversizeMark, OversizeTable) { Protocol = MarkRule.KernelProtocol },
-        new(family, FirstPriority + 2, DirectMark, BridgeTable) { Protocol = MarkRule.KernelProtocol, IsInverted = true },
+        new(family, NeighborPriority, RoutingLayout.DirectMark, NeighborTable) { Protocol = MarkRule.KernelProtocol },
+        new(family, OversizePriority, RoutingLayout.OversizeMark, OversizeTable) { Protocol = MarkRule.KernelProtocol },
+        new(family, BridgePriority, RoutingLayout.DirectMark, BridgeTable) { Protocol = MarkRule.KernelProtocol, IsInverted = true },
     ];
 
     private static List<MarkRule> OwnRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];

@@ -27,12 +27,12 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
         text.Append(CultureInfo.InvariantCulture, $$"""
                 chain direct {
                     type filter hook prerouting priority {{BeforeDefragmentation}}; policy accept;
-                    iifname {{Gateway}} ether saddr {{RoutingMacs.Direct}} meta mark set 0x{{DirectRoutes.DirectMark:x}} notrack
+                    iifname {{Gateway}} ether saddr {{RoutingMacs.Direct}} meta mark set 0x{{RoutingLayout.DirectMark:x}} notrack
                     {{string.Join("\n        ", spoofed)}}
                 }
                 chain oversize {
                     type filter hook prerouting priority raw; policy accept;
-                    iifname {{Gateway}} ether saddr {{RoutingMacs.Oversize}} meta mark set 0x{{DirectRoutes.OversizeMark:x}} notrack
+                    iifname {{Gateway}} ether saddr {{RoutingMacs.Oversize}} meta mark set 0x{{RoutingLayout.OversizeMark:x}} notrack
                 }
 
             """);
@@ -49,7 +49,7 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
 
     /// <summary>Pods announce the MSS of their full MTU, and ICMP errors may not reach a client on the Internet.</summary>
     private IEnumerable<string> ClampMss(Cidr own, int mtu) => ((string[])["iifname", "oifname"]).Select(side =>
-        $"{side} {Gateway} meta mark != 0x{DirectRoutes.DirectMark:x} meta nfproto ipv{SuffixOf(own)} tcp flags & syn == syn "
+        $"{side} {Gateway} meta mark != 0x{RoutingLayout.DirectMark:x} meta nfproto ipv{SuffixOf(own)} tcp flags & syn == syn "
         + $"tcp option maxseg size set {mtu - (own.IsV6 ? 40 : 20) - TcpHeaderBytes}");
 
     private IEnumerable<string> Translations(Cidr own) =>

@@ -19,20 +19,20 @@ public static class OversizeFlows
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
         // Conntrack and policies have seen the whole packet already.
-        yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.Refragmented,
+        yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
             Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
-            [FlowAction.Load(RegisterLayout.Refragmented, 1), .. Enter(network, PacketSource.Pod, PipelineTable.Forward)]);
-        yield return Flow(cookie, PipelineTable.Output, FlowPriority.Output.SizeCheck,
-            Match.Any.OfSource(PacketSource.Pod).Reg(RegisterLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).OfNetwork(network),
-            new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RegisterLayout.Oversize),
-            FlowAction.Resubmit((byte)PipelineTable.TunnelMtu));
-        yield return ToHost(FlowPriority.TunnelMtu.Oversize, Match.Any.Reg(RegisterLayout.Oversize, 1));
+            [FlowAction.Load(RoutingLayout.Refragmented, 1), .. Enter(network, PacketSource.Pod, PipelineTable.Forward)]);
+        yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.SizeCheck,
+            Match.Any.OfSource(PacketSource.Pod).Reg(RoutingLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).OfNetwork(network),
+            new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RoutingLayout.Oversize),
+            FlowAction.Resubmit((byte)RoutingLayout.TunnelMtuTable));
+        yield return ToHost(RoutingPriority.TunnelMtu.Oversize, Match.Any.Reg(RoutingLayout.Oversize, 1));
         // This datapath checks each fragment by itself, and the host can't reassemble a datagram without its short last one.
         foreach (var isV6 in network.IsUserspace ? gateway.PodCidrs.Select(cidr => cidr.IsV6).Distinct().Order().ToArray() : [])
-            yield return ToHost(FlowPriority.TunnelMtu.Fragment, Family(isV6).IpFrag(IpFragment.Yes));
-        yield return Flow(cookie, PipelineTable.TunnelMtu, FlowPriority.Default, Match.Any, FlowAction.Output(RegisterLayout.OutPort));
+            yield return ToHost(RoutingPriority.TunnelMtu.Fragment, Family(isV6).IpFrag(IpFragment.Yes));
+        yield return Flow(cookie, RoutingLayout.TunnelMtuTable, FlowPriority.Default, Match.Any, FlowAction.Output(RegisterLayout.OutPort));
 
-        Flow ToHost(ushort priority, Match match) => Flow(cookie, PipelineTable.TunnelMtu, priority, match,
+        Flow ToHost(ushort priority, Match match) => Flow(cookie, RoutingLayout.TunnelMtuTable, priority, match,
             FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Oversize.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
             FlowAction.Output(new Ovs.OpenFlow.OfPort(gateway.Port.Value)));
     }

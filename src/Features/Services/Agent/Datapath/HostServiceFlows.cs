@@ -17,9 +17,6 @@ namespace Fabric.Services.Agent;
 /// </remarks>
 public static class HostServiceFlows
 {
-    /// <summary>Pods and the gateway, but neither tunnels nor uplinks: <see cref="PacketSource"/> without its lowest bit.</summary>
-    private static readonly Subfield s_podOrGateway = OxmField.Registers[0][1, 3];
-
     /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
     /// <param name="nodePorts">The node addresses on which node ports are open.</param>
     public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<IpAddress> nodePorts, ulong causeSet)
@@ -32,71 +29,71 @@ public static class HostServiceFlows
         var flows = ImmutableArray.CreateBuilder<Flow>();
         foreach (var address in nodePorts)
         {
-            Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(address),
-                Goto(PipelineTable.NodePort));
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(address),
+                Goto(ServiceLayout.NodePortTable));
         }
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
             AddFamily(v6);
-        Add(PipelineTable.NodePort, FlowPriority.Default, Match.Any);
-        Add(PipelineTable.ServiceSource, FlowPriority.Default, Match.Any);
+        Add(ServiceLayout.NodePortTable, FlowPriority.Default, Match.Any);
+        Add(ServiceLayout.SourceTable, FlowPriority.Default, Match.Any);
         return flows.ToImmutable();
 
         void AddFamily(bool v6)
         {
             var (family, client) = (Family(v6), ServicePortal.Client(v6));
             var host = family.OfSource(PacketSource.Gateway);
-            Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnReply, Match.Any.OfSource(PacketSource.Gateway).OfNetwork(network).To(client),
-                FlowAction.Load(RegisterLayout.HostReply, 1), Masquerade(NatAction.Existing));
-            Add(PipelineTable.NodePort, FlowPriority.NodePort.Track, family, ServiceGroups.Track);
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply, Match.Any.OfSource(PacketSource.Gateway).OfNetwork(network).To(client),
+                FlowAction.Load(ServiceLayout.HostReply, 1), Masquerade(NatAction.Existing));
+            Add(ServiceLayout.NodePortTable, ServicePriority.NodePort.Track, family, ServiceGroups.Track);
             if (network.IsUserspace)
-                flows.Add(UserspaceFragmentFlows.NotToService(PipelineTable.NodePort, FlowPriority.NodePort.FirstFragment, cookie, v6));
+                flows.Add(UserspaceFragmentFlows.NotToService(ServiceLayout.NodePortTable, ServicePriority.NodePort.FirstFragment, cookie, v6));
             flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.IdentityOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
-            Add(PipelineTable.ConntrackState, FlowPriority.ConntrackState.RefusedToHost, host.Reg(ServiceGroups.Refused, 1), From(client));
+            Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.RefusedToHost, host.Reg(ServiceLayout.Refused, 1), From(client));
             AddEndpoints(v6, host, client);
-            var answer = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(RegisterLayout.HostReply, 1);
+            var answer = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.HostReply, 1);
             ActionList back =
             [
-                FlowAction.Load(RegisterLayout.HostReply, 0),
-                FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)PipelineTable.ServiceSource, nat: NatAction.Existing),
+                FlowAction.Load(ServiceLayout.HostReply, 0),
+                FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)ServiceLayout.SourceTable, nat: NatAction.Existing),
             ];
             // The host sends "port unreachable" from one of its own addresses, and would drop a packet that arrives with that source.
             if (!v6)
             {
-                Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Error, answer.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
+                Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Error, answer.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
                     [FlowAction.SetField(OxmField.IpSrc, client.ToNet()), .. back]);
             }
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Reply, answer, [.. back]);
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Unsolicited, family.Reg(RegisterLayout.HostReply, 1));
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.Refused, family.Reg(ServiceGroups.Refused, 1), ToHost(VirtualMac.RejectMarker));
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.ToPeer, family.Reg(RegisterLayout.Masqueraded, 1),
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Reply, answer, [.. back]);
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Unsolicited, family.Reg(ServiceLayout.HostReply, 1));
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Refused, family.Reg(ServiceLayout.Refused, 1), ToHost(VirtualMac.RejectMarker));
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.ToPeer, family.Reg(ServiceLayout.Masqueraded, 1),
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
-            Add(PipelineTable.ServiceSource, FlowPriority.ServiceSource.ToHost, family, ToHost(network.VirtualMac));
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.ToHost, family, ToHost(network.VirtualMac));
             var translated = host.Reg(RegisterLayout.Translated, 1);
             Commit(translated.CtState(CtStates.New | CtStates.Trk));
             // As in ServiceFlows: an earlier connection with these addresses and ports may have taken a different path.
-            Commit(translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.ToService, 0));
+            Commit(translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 0));
         }
 
         void AddEndpoints(bool v6, Match host, IpAddress client)
         {
-            const PipelineTable table = PipelineTable.EndpointConntrack;
+            const PipelineTable table = ServiceLayout.EndpointConntrackTable;
             ActionList track = [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
             foreach (var block in gateway.PodCidrs.Where(block => block.IsV6 == v6))
-                Add(table, FlowPriority.EndpointConntrack.HostToOwnPod, host.To(block), [.. track]);
+                Add(table, ServicePriority.EndpointConntrack.HostToOwnPod, host.To(block), [.. track]);
             // An ICMP error gets its new source first. The node itself may send one for an external client, so the sender does not show whether the connection
             // is masqueraded. Also, the userspace datapath of Open vSwitch 3.1 corrupts an ICMPv6 error whose source NAT has to change.
             var error = host.CtState(CtStates.Rel | CtStates.Trk);
-            var translate = ServiceLookupFlows.TranslateError(ConntrackLayout.MasqueradeZone, PipelineTable.ServiceSource);
+            var translate = ServiceLookupFlows.TranslateError(ServiceLayout.MasqueradeZone, ServiceLayout.SourceTable);
             var (source, own) = (v6 ? OxmField.Ipv6Src : OxmField.IpSrc, GatewayEndpoint.GatewayOf(gateway.PodCidrs.First(block => block.IsV6 == v6)));
             foreach (var block in network.ClusterCidrs.Where(block => block.IsV6 == v6))
             {
-                Add(table, FlowPriority.EndpointConntrack.ErrorToPeer, error.To(block),
-                    FlowAction.SetField(source, own.ToNet()), FlowAction.Load(RegisterLayout.Masqueraded, 1), translate);
-                Add(table, FlowPriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. track]);
-                Add(table, FlowPriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(RegisterLayout.Masqueraded, 1), From(own));
+                Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
+                    FlowAction.SetField(source, own.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
+                Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. track]);
+                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), From(own));
             }
-            Add(table, FlowPriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
-            Add(table, FlowPriority.EndpointConntrack.HostToHost, host, From(client));
+            Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
+            Add(table, ServicePriority.EndpointConntrack.HostToHost, host, From(client));
         }
 
         ReadOnlySpan<FlowAction> ToHost(MacAddress sender) => new[]
@@ -104,7 +101,7 @@ public static class HostServiceFlows
             FlowAction.SetField(OxmField.EthSrc, sender.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits), FlowAction.ToInPort,
         };
 
-        void Commit(Match match) => Add(PipelineTable.Commit, FlowPriority.Commit.HostToService, match, ServiceFlows.CommitWithMark(3));
+        void Commit(Match match) => Add(PipelineTable.Commit, ServicePriority.Commit.HostToService, match, ServiceFlows.CommitWithMark(3));
 
         void Add(PipelineTable table, ushort priority, Match match, params ReadOnlySpan<FlowAction> actions) =>
             flows.Add(Flow(cookie, table, priority, match, actions));
@@ -126,12 +123,12 @@ public static class HostServiceFlows
         var to = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol);
         if (frontend.NodePort != 0)
         {
-            yield return Flow(cookie, PipelineTable.NodePort, FlowPriority.NodePort.Frontend,
+            yield return Flow(cookie, ServiceLayout.NodePortTable, ServicePriority.NodePort.Frontend,
                 Family(frontend.IsV6).NwProto(frontend.Protocol).TpDst(frontend.NodePort), [.. Enter(TrafficPolicy.Cluster)]);
         }
         var host = to.OfSource(PacketSource.Gateway);
         var open = frontend.Portal();
-        foreach (var flow in Open(host.To(open.Address).TpDst(open.Port), FlowPriority.Conntrack.Frontend))
+        foreach (var flow in Open(host.To(open.Address).TpDst(open.Port), ServicePriority.Conntrack.Frontend))
             yield return flow;
         if (frontend.SourceRanges is not { } ranges || frontend.Addresses.All(a => a.Kind != ServiceAddressKind.LoadBalancer))
             yield break;
@@ -140,15 +137,15 @@ public static class HostServiceFlows
         // The gateway's addresses are in the pod CIDR, and a source range that covers the pods is not meant to allow the nodes.
         if (own.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))
         {
-            yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 1),
+            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 1),
                 [.. Enter(TrafficPolicy.Cluster)]);
         }
         foreach (var range in ranges.Distinct())
         {
-            yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 0).From(range),
+            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 0).From(range),
                 [.. Enter(frontend.ExternalPolicy)]);
         }
-        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Frontend, asked);
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, asked);
 
         IEnumerable<Flow> Open(Match match, ushort priority) => frontend.ExternalPolicy == TrafficPolicy.Cluster
             ? [Flow(cookie, PipelineTable.Conntrack, priority, match, [.. Enter(TrafficPolicy.Cluster)])]
@@ -162,11 +159,11 @@ public static class HostServiceFlows
     }
 
     /// <summary>Packets of pods and of the host.</summary>
-    internal static Match OfPodOrHost(this Match match) => match.Reg(s_podOrGateway, (uint)PacketSource.Gateway >> 1);
+    internal static Match OfPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
 
     private static FlowAction From(IpAddress source) => Masquerade(NatAction.Src(source.ToNet()), isNew: true);
 
     private static FlowAction Masquerade(NatAction nat, bool isNew = false) => FlowAction.Ct(
-        commit: isNew, zone: ConntrackLayout.MasqueradeZone, table: (byte)PipelineTable.ServiceSource, nat: nat,
-        exec: isNew ? [FlowAction.Load(ConntrackLayout.ToService, 1)] : null);
+        commit: isNew, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourceTable, nat: nat,
+        exec: isNew ? [FlowAction.Load(ServiceLayout.CtToService, 1)] : null);
 }

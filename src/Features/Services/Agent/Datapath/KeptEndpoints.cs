@@ -38,5 +38,5 @@ internal sealed class KeptEndpoints
     private static int RestOf(Flow flow, ServiceState services) => SecondsOf(flow, services) - ushort.MaxValue;
 
     private static int SecondsOf(Flow flow, ServiceState services) =>
-        flow.Match.Find(RegisterLayout.ServiceGroup.Field) is { } group ? services.Find((uint)group.Value & ServiceFrontend.MaxId)?.AffinitySeconds ?? 0 : 0;
+        flow.Match.Find(RegisterLayout.SelectGroup.Field) is { } group ? services.Find((uint)group.Value & ServiceFrontend.MaxId)?.AffinitySeconds ?? 0 : 0;
 }

@@ -1,4 +1,3 @@
-using Fabric.Datapath.Pipeline;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 
@@ -18,7 +17,7 @@ internal static class ServiceConnections
         from gone in old.EndpointsBy(policy).Select(e => (e.Address, e.Port)).Except((change.New?.EndpointsBy(policy) ?? []).Select(e => (e.Address, e.Port)))
         select new CtFlush
         {
-            Zone = ConntrackLayout.ServiceZone, Protocol = PortRange.Udp,
+            Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
             Original = new CtTuple { Destination = address.Address.ToNet(), DestinationPort = old.Port },
             Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
         }).Concat(scope == ServiceScope.All && FrontendGroups.IsExternal(old) ? ForPortals(old, change.New) : []);
@@ -35,7 +34,7 @@ internal static class ServiceConnections
                from at in asked
                select new CtFlush
                {
-                   Zone = ConntrackLayout.ServiceZone, Protocol = PortRange.Udp,
+                   Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
                    Original = new CtTuple { Destination = at.Address?.ToNet(), DestinationPort = at.Port },
                    Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
                };

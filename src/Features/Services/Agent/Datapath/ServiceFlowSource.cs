@@ -18,7 +18,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     /// <summary>Services have a journal of their own.</summary>
     public static CauseRule Causes { get; } = new(null, [FrontendPlan.Kind], (_, _) => []);
 
-    public IEnumerable<int> ConntrackZones => _frontends is null ? [] : [ConntrackLayout.ServiceZone, ConntrackLayout.MasqueradeZone];
+    public IEnumerable<int> ConntrackZones => _frontends is null ? [] : [ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone];
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {

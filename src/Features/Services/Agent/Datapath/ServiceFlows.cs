@@ -24,48 +24,50 @@ public static class ServiceFlows
             return [];
         var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        Add(PipelineTable.ServiceConntrack, FlowPriority.Service.Invalid, Match.Any.CtState(CtStates.Inv | CtStates.Trk));
-        Add(PipelineTable.ServiceConntrack, FlowPriority.Service.Preexisting,
-            Match.Any.Reg(RegisterLayout.ZoneChecked, 1).CtState(CtStates.Trk, CtStates.New), FlowAction.Resubmit((byte)PipelineTable.ConntrackState));
-        Add(PipelineTable.ServiceConntrack, FlowPriority.Service.Known, Match.Any.CtState(CtStates.Trk, CtStates.New), Goto(PipelineTable.EndpointConntrack));
-        Add(PipelineTable.ServiceConntrack, FlowPriority.Default, Match.Any,
-            FlowAction.Resubmit((byte)PipelineTable.ServiceAffinity), Goto(PipelineTable.ServiceLoadBalance));
-        Add(PipelineTable.ServiceAffinity, FlowPriority.Default, Match.Any);
-        Add(PipelineTable.ServiceLoadBalance, FlowPriority.Service.Known,
-            Match.Any.Reg(ServiceGroups.IsKept, 1), Goto(PipelineTable.EndpointDnat));
-        Add(PipelineTable.ServiceLoadBalance, FlowPriority.Default, Match.Any);
+        Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.Invalid, Match.Any.CtState(CtStates.Inv | CtStates.Trk));
+        Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.Preexisting,
+            Match.Any.Reg(ServiceLayout.ZoneChecked, 1).CtState(CtStates.Trk, CtStates.New), FlowAction.Resubmit((byte)PipelineTable.ConntrackState));
+        Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.Known,
+            Match.Any.CtState(CtStates.Trk, CtStates.New), Goto(ServiceLayout.EndpointConntrackTable));
+        Add(ServiceLayout.ConntrackTable, FlowPriority.Default, Match.Any,
+            FlowAction.Resubmit((byte)ServiceLayout.AffinityTable), Goto(ServiceLayout.LoadBalanceTable));
+        Add(ServiceLayout.AffinityTable, FlowPriority.Default, Match.Any);
+        Add(ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Affinity,
+            Match.Any.Reg(ServiceLayout.HasAffinity, 1), Goto(ServiceLayout.EndpointDnatTable));
+        Add(ServiceLayout.LoadBalanceTable, FlowPriority.Default, Match.Any);
         // The client's previous endpoint no longer exists.
-        Add(PipelineTable.EndpointDnat, FlowPriority.Default, Match.Any,
-            FlowAction.Load(ServiceGroups.KeptEndpoint, 0), FlowAction.Resubmit((byte)PipelineTable.ServiceLoadBalance));
+        Add(ServiceLayout.EndpointDnatTable, FlowPriority.Default, Match.Any,
+            FlowAction.Load(ServiceLayout.AffinityEndpoint, 0), FlowAction.Resubmit((byte)ServiceLayout.LoadBalanceTable));
         foreach (var v6 in new[] { false, true })
             AddFamily(v6);
-        Add(PipelineTable.EndpointConntrack, FlowPriority.Default, Match.Any);
+        Add(ServiceLayout.EndpointConntrackTable, FlowPriority.Default, Match.Any);
         return flows.ToImmutable();
 
         void AddFamily(bool v6)
         {
             var family = Family(v6);
             // A connection that predates these flows: its network's zone tracks it with the Service's address as destination, and the host translates it.
-            Add(PipelineTable.ServiceConntrack, FlowPriority.Service.MidStream,
-                family.NwProto(PortRange.Tcp).Reg(RegisterLayout.ZoneChecked, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
-                FlowAction.Load(RegisterLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)PipelineTable.ServiceConntrack));
+            Add(ServiceLayout.ConntrackTable, ServicePriority.ServiceConntrack.MidStream,
+                family.NwProto(PortRange.Tcp).Reg(ServiceLayout.ZoneChecked, 0).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn),
+                FlowAction.Load(ServiceLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)ServiceLayout.ConntrackTable));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
-            Add(PipelineTable.Conntrack, FlowPriority.Conntrack.OwnReply,
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply,
                 Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(s_itself[v6 ? 1 : 0]),
-                FlowAction.Move(source, target), Translate(PipelineTable.EndpointConntrack));
+                FlowAction.Move(source, target), Translate(ServiceLayout.EndpointConntrackTable));
             flows.AddRange(ServiceLookupFlows.For(network, cookie, v6));
             flows.AddRange(SourcePortFlows.For(network, cookie, v6));
-            Add(PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.OwnReply, family.CtState(CtStates.Rpl | CtStates.Trk),
+            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.OwnReply, family.CtState(CtStates.Rpl | CtStates.Trk),
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
-            Add(PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.Track, family,
+            Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Track, family,
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
-            Add(PipelineTable.Forward, FlowPriority.Forward.Refused, family.OfNetwork(network).Reg(ServiceGroups.Refused, 1),
+            Add(PipelineTable.Forward, ServicePriority.Forward.Refused, family.OfNetwork(network).Reg(ServiceLayout.Refused, 1),
                 FlowAction.SetField(OxmField.EthSrc, VirtualMac.RejectMarker.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
                 FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
             AddCommit(family);
-            Add(PipelineTable.Output, FlowPriority.Output.MasqueradedReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(OxmField.CtMark[1, 2], 3),
-                FlowAction.Ct(zone: ConntrackLayout.MasqueradeZone, table: (byte)PipelineTable.Output, nat: NatAction.Existing));
-            Add(PipelineTable.Output, FlowPriority.Output.ServiceReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.ToService, 1),
+            Add(PipelineTable.Output, ServicePriority.Output.MasqueradedReply,
+                family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtToServiceAndMasqueraded, 3),
+                FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)PipelineTable.Output, nat: NatAction.Existing));
+            Add(PipelineTable.Output, ServicePriority.Output.ServiceReply, family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.CtToService, 1),
                 Translate(PipelineTable.Output));
         }
 
@@ -73,12 +75,12 @@ public static class ServiceFlows
         void AddCommit(Match family)
         {
             var translated = family.Reg(RegisterLayout.Translated, 1);
-            Commit(FlowPriority.Commit.ToService, translated.CtState(CtStates.New | CtStates.Trk), 2);
-            Commit(FlowPriority.Commit.ToService, translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.ToService, 0), 2);
-            var direct = family.Reg(RegisterLayout.Translated, 0).CtState(CtStates.Trk, CtStates.Rpl).Reg(ConntrackLayout.ToService, 1);
-            Commit(FlowPriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Gateway), 1);
-            Commit(FlowPriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Pod), 0);
-            Commit(FlowPriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Tunnel), 0);
+            Commit(ServicePriority.Commit.ToService, translated.CtState(CtStates.New | CtStates.Trk), 2);
+            Commit(ServicePriority.Commit.ToService, translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 0), 2);
+            var direct = family.Reg(RegisterLayout.Translated, 0).CtState(CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 1);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Gateway), 1);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Pod), 0);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Tunnel), 0);
         }
 
         void Commit(ushort priority, Match match, uint mark) => Add(PipelineTable.Commit, priority, match, CommitWithMark(mark));
@@ -92,7 +94,7 @@ public static class ServiceFlows
     [
         FlowAction.Ct(commit: true, zoneField: RegisterLayout.Zone, exec:
         [
-            FlowAction.Load(OxmField.CtMark[0, 1], mark), FlowAction.Move(RegisterLayout.Masqueraded, ConntrackLayout.Masqueraded),
+            FlowAction.Load(ServiceLayout.CtFromGatewayAndToService, mark), FlowAction.Move(ServiceLayout.Masqueraded, ServiceLayout.CtMasqueraded),
             FlowAction.Move(RegisterLayout.IngressRule, ConntrackLayout.IngressRule), FlowAction.Move(RegisterLayout.EgressRule, ConntrackLayout.EgressRule),
         ]),
         Goto(PipelineTable.Output),
@@ -111,7 +113,7 @@ public static class ServiceFlows
             var (own, itself) = (Match.Any.From(pod.Port).From(address), s_itself[address.IsV6 ? 1 : 0]);
             return
             [
-                Flow(cookie, PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.Hairpin, own.To(address),
+                Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Hairpin, own.To(address),
                 [
                     FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, itself.ToNet()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
@@ -146,26 +148,26 @@ public static class ServiceFlows
             var enter = Enter(frontend, ServiceGroups.PolicyOf(frontend, address.Kind));
             if (address.Kind != ServiceAddressKind.LoadBalancer || frontend.SourceRanges is not { } ranges)
             {
-                flows.Add(Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Frontend, to, [.. enter]));
+                flows.Add(Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, to, [.. enter]));
                 continue;
             }
             flows.AddRange(ranges.Distinct().Select(
-                range => Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.SourceRange, to.From(range), [.. enter])));
-            flows.Add(Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Frontend, to));
+                range => Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, to.From(range), [.. enter])));
+            flows.Add(Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, to));
         }
         if (isForAll)
             flows.AddRange(HostServiceFlows.For(network, frontend, own, causeSet));
         foreach (var policy in FrontendGroups.PoliciesOf(frontend, scope))
         {
             var group = ServiceGroups.IdOf(frontend, policy);
-            flows.Add(Flow(cookie, PipelineTable.ServiceLoadBalance, FlowPriority.Service.Choose,
-                Match.Any.Reg(RegisterLayout.ServiceGroup, group), FlowAction.Group(group)));
+            flows.Add(Flow(cookie, ServiceLayout.LoadBalanceTable, ServicePriority.ServiceLoadBalance.Choose,
+                Match.Any.Reg(RegisterLayout.SelectGroup, group), FlowAction.Group(group)));
             if (frontend.AffinitySeconds == 0)
                 continue;
             var learn = Learn(frontend, cookie);
             flows.AddRange(ServiceGroups.Number([.. frontend.EndpointsBy(policy)]).Select(e => Flow(
-                cookie, PipelineTable.EndpointDnat, FlowPriority.Service.Choose,
-                Family(frontend.IsV6).Reg(RegisterLayout.ServiceGroup, group).Reg(ServiceGroups.KeptEndpoint, e.Number),
+                cookie, ServiceLayout.EndpointDnatTable, ServicePriority.EndpointDnat.Endpoint,
+                Family(frontend.IsV6).Reg(RegisterLayout.SelectGroup, group).Reg(ServiceLayout.AffinityEndpoint, e.Number),
                 learn, ServiceGroups.To(e.Endpoint))));
         }
         return flows.ToImmutable();
@@ -173,24 +175,24 @@ public static class ServiceFlows
 
     /// <summary>Refuses connections to the ports of a ClusterIP that no frontend has.</summary>
     internal static Flow ForOtherPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
-        new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, FlowPriority.Conntrack.UnknownPort,
-        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(ServiceGroups.Refused, 1), ServiceGroups.Track);
+        new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, ServicePriority.Conntrack.UnknownPort,
+        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(ServiceLayout.Refused, 1), ServiceGroups.Track);
 
     /// <summary>The actions that start processing a packet to a Service.</summary>
     internal static ActionList Enter(ServiceFrontend frontend, TrafficPolicy policy) =>
-        [FlowAction.Load(RegisterLayout.ServiceGroup, ServiceGroups.IdOf(frontend, policy)), Translate(PipelineTable.ServiceConntrack)];
+        [FlowAction.Load(RegisterLayout.SelectGroup, ServiceGroups.IdOf(frontend, policy)), Translate(ServiceLayout.ConntrackTable)];
 
     /// <summary>Learns the flow that sends the client's next connections to the same endpoint. Each of them resets its idle timer.</summary>
-    private static LearnAction Learn(ServiceFrontend frontend, Cookie cookie) => new((byte)PipelineTable.ServiceAffinity,
+    private static LearnAction Learn(ServiceFrontend frontend, Cookie cookie) => new((byte)ServiceLayout.AffinityTable,
         LearnedPart.Match(OxmField.EthType, frontend.IsV6 ? 0x86ddu : 0x0800u),
-        LearnedPart.Match(RegisterLayout.ServiceGroup),
+        LearnedPart.Match(RegisterLayout.SelectGroup),
         LearnedPart.Match(frontend.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
-        LearnedPart.Load(ServiceGroups.KeptEndpoint, ServiceGroups.KeptEndpoint))
+        LearnedPart.Load(ServiceLayout.AffinityEndpoint, ServiceLayout.AffinityEndpoint))
     {
-        Priority = FlowPriority.Service.Learned, Cookie = cookie.Value, IdleTimeout = (ushort)Math.Min(frontend.AffinitySeconds, ushort.MaxValue),
+        Priority = ServicePriority.ServiceAffinity.Learned, Cookie = cookie.Value, IdleTimeout = (ushort)Math.Min(frontend.AffinitySeconds, ushort.MaxValue),
     };
 
     /// <summary>Looks up the connection in the Service zone, and translates packets of a known connection.</summary>
     internal static FlowAction Translate(PipelineTable next) =>
-        FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)next, nat: NatAction.Existing);
+        FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)next, nat: NatAction.Existing);
 }

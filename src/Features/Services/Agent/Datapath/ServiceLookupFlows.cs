@@ -19,24 +19,24 @@ internal static class ServiceLookupFlows
     public static IEnumerable<Flow> For(NetworkParameters network, Cookie cookie, bool v6)
     {
         var family = Family(v6);
-        var first = family.OfPodOrHost().OfNetwork(network).Reg(RegisterLayout.LookedUp, 0);
+        var first = family.OfPodOrHost().OfNetwork(network).Reg(ServiceLayout.LookedUp, 0);
         ActionList lookUp =
-            [FlowAction.Load(RegisterLayout.LookedUp, 1), FlowAction.Ct(zone: ConntrackLayout.ServiceZone, table: (byte)PipelineTable.Conntrack)];
+            [FlowAction.Load(ServiceLayout.LookedUp, 1), FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)PipelineTable.Conntrack)];
 
         var fragments = network.IsUserspace ? UserspaceFragmentFlows.For(first, cookie, v6)
-            : [Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, first.IpFrag(IpFragment.Yes), [.. lookUp])];
+            : [Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookUp, first.IpFrag(IpFragment.Yes), [.. lookUp])];
         foreach (var flow in fragments)
             yield return flow;
         foreach (var error in v6 ? s_errorsV6.Select(first.Icmp6().IcmpV6Type) : s_errors.Select(first.Icmp().IcmpType))
-            yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.LookUp, error, [.. lookUp]);
-        yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.LookUp,
-            first.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(RegisterLayout.ZoneChecked, 0),
-                [FlowAction.Load(ServiceGroups.Refused, 0), .. lookUp]);
-        var second = family.Reg(RegisterLayout.LookedUp, 1);
-        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Found, second.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
-            ServiceFlows.Translate(PipelineTable.EndpointConntrack));
-        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.Found, second.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
-            TranslateError(ConntrackLayout.ServiceZone, PipelineTable.EndpointConntrack));
+            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookUp, error, [.. lookUp]);
+        yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.LookUp,
+            first.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.ZoneChecked, 0),
+                [FlowAction.Load(ServiceLayout.Refused, 0), .. lookUp]);
+        var second = family.Reg(ServiceLayout.LookedUp, 1);
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, second.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
+            ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, second.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
+            TranslateError(ServiceLayout.ServiceZone, ServiceLayout.EndpointConntrackTable));
     }
 
     /// <summary>Translates an ICMP error that travels from client to server. The kernel does so only with <c>commit</c>, which adds no entry here.</summary>

@@ -19,11 +19,11 @@ internal static class SourcePortFlows
     public static IEnumerable<Flow> For(NetworkParameters network, Cookie cookie, bool v6) =>
     [
         .. Detect(Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), cookie),
-        Flow(cookie, PipelineTable.SourcePort, FlowPriority.SourcePort.Changed,
-            Family(v6).Reg(RegisterLayout.PortChecked, 1).CtState(CtStates.Snat | CtStates.Trk),
-            FlowAction.Load(RegisterLayout.Masqueraded, 1), FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track),
-        Flow(cookie, PipelineTable.SourcePort, FlowPriority.SourcePort.Unchanged, Family(v6),
-            FlowAction.Load(RegisterLayout.PortChecked, 1), ServiceGroups.Track),
+        Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Changed,
+            Family(v6).Reg(ServiceLayout.PortChecked, 1).CtState(CtStates.Snat | CtStates.Trk),
+            FlowAction.Load(ServiceLayout.Masqueraded, 1), FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track),
+        Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Unchanged, Family(v6),
+            FlowAction.Load(ServiceLayout.PortChecked, 1), ServiceGroups.Track),
     ];
 
     public static IEnumerable<Flow> ForNode(NetworkParameters network, IpAddress identity, Cookie cookie)
@@ -33,29 +33,29 @@ internal static class SourcePortFlows
     }
 
     /// <summary>Gives the connection of a client with this address another port.</summary>
-    public static Flow Change(Match client, IpAddress address, Cookie cookie) => Flow(cookie, PipelineTable.SourcePort, FlowPriority.SourcePort.Change,
-        client.Reg(RegisterLayout.PortChecked, 0),
-        FlowAction.Load(RegisterLayout.PortChecked, 1),
-        FlowAction.Ct(commit: true, zone: ConntrackLayout.MasqueradeZone, table: (byte)PipelineTable.SourcePort,
+    public static Flow Change(Match client, IpAddress address, Cookie cookie) => Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
+        client.Reg(ServiceLayout.PortChecked, 0),
+        FlowAction.Load(ServiceLayout.PortChecked, 1),
+        FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable,
             nat: NatAction.Src(address.ToNet(), portMin: FirstPort, portMax: LastPort, flags: NatFlags.Random),
-            exec: [FlowAction.Move(RegisterLayout.Translated, ConntrackLayout.ToService)]));
+            exec: [FlowAction.Move(RegisterLayout.Translated, ServiceLayout.CtToService)]));
 
     private static IEnumerable<Flow> Detect(Match clients, Cookie cookie)
     {
-        var client = clients.Reg(RegisterLayout.PortChecked, 0);
+        var client = clients.Reg(ServiceLayout.PortChecked, 0);
         var known = client.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl);
         Match[] clashes =
         [
-            known.Reg(RegisterLayout.Translated, 1).Reg(ConntrackLayout.ToService, 0),
-            known.Reg(RegisterLayout.Translated, 0).Reg(ConntrackLayout.ToService, 1),
+            known.Reg(RegisterLayout.Translated, 1).Reg(ServiceLayout.CtToService, 0),
+            known.Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.CtToService, 1),
             // The userspace datapath marks the SYN invalid, and reports nothing about the conflicting connection.
             client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
         ];
         foreach (var clash in clashes)
-            yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.PortClash, clash, Goto(PipelineTable.SourcePort));
+            yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.PortClash, clash, Goto(ServiceLayout.SourcePortTable));
         // Later packets of the remapped connection are outside the other connection's TCP window, or that connection has ended.
-        yield return Flow(cookie, PipelineTable.ConntrackState, FlowPriority.ConntrackState.PortLookUp, client.UnknownMidStream(),
-            FlowAction.Load(RegisterLayout.PortChecked, 1),
-            FlowAction.Ct(zone: ConntrackLayout.MasqueradeZone, table: (byte)PipelineTable.SourcePort, nat: NatAction.Existing));
+        yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.PortLookUp, client.UnknownMidStream(),
+            FlowAction.Load(ServiceLayout.PortChecked, 1),
+            FlowAction.Ct(zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable, nat: NatAction.Existing));
     }
 }

@@ -18,19 +18,19 @@ internal static class UserspaceFragmentFlows
     public static IEnumerable<Flow> For(Match lookUp, Cookie cookie, bool v6)
     {
         const PipelineTable table = PipelineTable.Conntrack;
-        yield return Flow(cookie, table, FlowPriority.Conntrack.LookUp, lookUp.IpFrag(IpFragment.Yes),
-            FlowAction.Load(RegisterLayout.LookedUp, 1), Reassemble(ConntrackLayout.MasqueradeZone), Reassemble(ConntrackLayout.ServiceZone));
+        yield return Flow(cookie, table, ServicePriority.Conntrack.LookUp, lookUp.IpFrag(IpFragment.Yes),
+            FlowAction.Load(ServiceLayout.LookedUp, 1), Reassemble(ServiceLayout.MasqueradeZone), Reassemble(ServiceLayout.ServiceZone));
         var (first, later) = (Pending(v6).IpFrag(IpFragment.First), Pending(v6).IpFrag(IpFragment.Later));
-        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, later.CtZone(ConntrackLayout.MasqueradeZone),
-            FlowAction.Ct(zone: ConntrackLayout.ServiceZone));
-        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, first.CtZone(ConntrackLayout.MasqueradeZone));
-        yield return Flow(cookie, table, FlowPriority.Conntrack.Reorder, later.CtZone(ConntrackLayout.ServiceZone));
-        yield return NotToService(table, FlowPriority.Conntrack.FirstFragment, cookie, v6);
+        yield return Flow(cookie, table, ServicePriority.Conntrack.Reorder, later.CtZone(ServiceLayout.MasqueradeZone),
+            FlowAction.Ct(zone: ServiceLayout.ServiceZone));
+        yield return Flow(cookie, table, ServicePriority.Conntrack.Reorder, first.CtZone(ServiceLayout.MasqueradeZone));
+        yield return Flow(cookie, table, ServicePriority.Conntrack.Reorder, later.CtZone(ServiceLayout.ServiceZone));
+        yield return NotToService(table, ServicePriority.Conntrack.FirstFragment, cookie, v6);
     }
 
     /// <summary>A first fragment that no frontend has matched must release the queued ones too.</summary>
     public static Flow NotToService(PipelineTable table, ushort priority, Cookie cookie, bool v6) => Flow(cookie, table, priority,
-        Pending(v6).IpFrag(IpFragment.First), FlowAction.Load(RegisterLayout.Reordered, 1), Reassemble(ConntrackLayout.ServiceZone));
+        Pending(v6).IpFrag(IpFragment.First), FlowAction.Load(ServiceLayout.Reordered, 1), Reassemble(ServiceLayout.ServiceZone));
 
     /// <summary>
     /// IPv4 fragments between a pod and itself. Setting an address would damage the later ones, whose payload the userspace datapath takes for a UDP header
@@ -40,15 +40,15 @@ internal static class UserspaceFragmentFlows
     public static IEnumerable<Flow> ForHairpin(NetworkParameters network, PodEndpoint pod, IpAddress address, IpAddress itself, Cookie cookie)
     {
         var sent = Match.Any.From(pod.Port).From(address).IpFrag(IpFragment.Yes);
-        yield return Flow(cookie, PipelineTable.Conntrack, FlowPriority.Conntrack.HairpinFragment, sent.To(itself),
-            Commit(NatAction.Dst(address.ToNet())), ServiceFlows.Translate(PipelineTable.EndpointConntrack));
-        yield return Flow(cookie, PipelineTable.EndpointConntrack, FlowPriority.EndpointConntrack.HairpinFragment, sent.To(address),
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinFragment, sent.To(itself),
+            Commit(NatAction.Dst(address.ToNet())), ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
+        yield return Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinFragment, sent.To(address),
             [Commit(NatAction.Src(itself.ToNet())), .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort]);
 
-        static FlowAction Commit(NatAction nat) => FlowAction.Ct(commit: true, zone: ConntrackLayout.MasqueradeZone, nat: nat);
+        static FlowAction Commit(NatAction nat) => FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, nat: nat);
     }
 
-    private static Match Pending(bool v6) => Family(v6).Reg(RegisterLayout.LookedUp, 1).Reg(RegisterLayout.Reordered, 0);
+    private static Match Pending(bool v6) => Family(v6).Reg(ServiceLayout.LookedUp, 1).Reg(ServiceLayout.Reordered, 0);
 
     private static FlowAction Reassemble(ushort zone) => FlowAction.Ct(zone: zone, table: (byte)PipelineTable.Conntrack);
 }

@@ -1,0 +1,36 @@
+using Fabric.Entities;
+
+namespace Fabric.Datapath.Pipeline;
+
+/// <summary>The numbers that are not available to features.</summary>
+public static class CoreReservations
+{
+    public const string Owner = "core";
+
+    /// <summary>A port's bandwidth meter has the port's number as its id.</summary>
+    public const uint LastPortMeter = 0x7fff;
+
+    /// <summary>The packet mark bits of KUBE-MARK-MASQ and KUBE-MARK-DROP.</summary>
+    private const uint KubeProxyBits = 0x4000 | 0x8000;
+
+    public static Reservations All => CoreTables()
+        .CookieKinds(Enum.GetValues<FlowKind>())
+        .CorePriorities()
+        .Bits(RegisterLayout.Source, RegisterLayout.FromNode, RegisterLayout.Translated, RegisterLayout.OutPort, RegisterLayout.Network,
+            RegisterLayout.Zone, RegisterLayout.Scratch, RegisterLayout.IngressRule, RegisterLayout.EgressRule, RegisterLayout.SelectGroup)
+        .Bits(ConntrackLayout.FromGateway, ConntrackLayout.IngressRule, ConntrackLayout.EgressRule)
+        .Numbers(NumberKind.PacketMark, ConntrackLayout.HostReplyMark)
+        .PacketMarkBits(KubeProxyBits)
+        .Range(NumberKind.Meter, 1, LastPortMeter)
+        // The host or a network may have any zone, except the two that NodeNetworks skips.
+        .Range(NumberKind.ConntrackZone, 0, NodeNetworks.DefaultZone)
+        .Range(NumberKind.ConntrackZone, NodeNetworks.MasqueradeZone + 1, NodeNetworks.LastZone);
+
+    private static Reservations CoreTables()
+    {
+        var reservations = new Reservations(Owner);
+        foreach (var table in Enum.GetValues<PipelineTable>())
+            reservations.Table(table);
+        return reservations;
+    }
+}

@@ -1,0 +1,38 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+using Fabric.Policy;
+
+namespace Fabric.DomainNames.Agent;
+
+/// <summary>The flow priorities of domain names, by table.</summary>
+internal static class DnsPriority
+{
+    public static class EgressDenied
+    {
+        public const ushort Copy = 100;
+    }
+
+    public static class Output
+    {
+        /// <summary>Below the flows that reverse NAT.</summary>
+        public const ushort Answer = 300;
+    }
+
+    public static class DnsLease
+    {
+        public const ushort Lease = 200;
+    }
+
+    public static class DnsAnswer
+    {
+        public const ushort Held = 200;
+        public const ushort Fragment = 150;
+        public const ushort Copy = 100;
+    }
+
+    internal static Reservations DnsPriorities(this Reservations reservations) => reservations
+        .Priorities(PolicyLayout.EgressDeniedTable, EgressDenied.Copy)
+        .Priorities(PipelineTable.Output, Output.Answer)
+        .Priorities(DnsLayout.LeaseTable, DnsLease.Lease)
+        .Priorities(DnsLayout.AnswerTable, DnsAnswer.Held, DnsAnswer.Fragment, DnsAnswer.Copy);
+}

@@ -1,0 +1,47 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>The flow priorities of network policies, by table.</summary>
+internal static class PolicyPriority
+{
+    public static class ConntrackState
+    {
+        public const ushort MidStream = 200;
+    }
+
+    public static class MidStream
+    {
+        public const ushort FromServer = 300;
+        public const ushort ToServer = 200;
+        public const ushort ToClient = 100;
+    }
+
+    /// <summary>The three ingress and three egress tables. Rules get priorities up to <see cref="FirstOrder"/>, by their order or number.</summary>
+    public static class Rules
+    {
+        public const ushort OwnNode = 65_000;
+        public const ushort Closed = 64_000;
+        public const ushort OutsideService = 63_001;
+        public const ushort Service = 63_000;
+        public const ushort AllOfPort = 62_001;
+        public const ushort Isolated = 62_000;
+        public const ushort AllOfSubject = 62_000;
+        public const ushort FirstOrder = 60_000;
+        public const ushort Decision = 60_000;
+        public const ushort FirstDomain = 59_200;
+        public const ushort FirstRule = 100;
+        public const ushort NextRound = 1;
+    }
+
+    internal static Reservations PolicyPriorities(this Reservations reservations) => reservations
+        .Priorities(PipelineTable.ConntrackState, ConntrackState.MidStream)
+        .Priorities(PipelineTable.MidStream, MidStream.FromServer, MidStream.ToServer, MidStream.ToClient)
+        .PriorityRange(PipelineTable.EgressAdmin, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.EgressPolicy, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.EgressDefault, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.IngressAdmin, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.IngressPolicy, Rules.NextRound, Rules.OwnNode)
+        .PriorityRange(PipelineTable.IngressDefault, Rules.NextRound, Rules.OwnNode);
+}

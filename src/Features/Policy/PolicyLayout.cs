@@ -1,0 +1,19 @@
+using Fabric.Entities;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Policy;
+
+/// <summary>The table and register bits of network policies (docs/ovs-pipeline.md).</summary>
+public sealed class PolicyLayout : IFeatureTables
+{
+    /// <summary>Lets other features inspect the packets that egress rules drop. It forwards nothing.</summary>
+    public const PipelineTable EgressDeniedTable = (PipelineTable)101;
+
+    /// <summary>reg7[0..15]: the round in which IngressPolicy is searched, from 0.</summary>
+    public static Subfield IngressRound { get; } = OxmField.Registers[7][0, 15];
+
+    /// <summary>reg7[16..31]: the round in which EgressPolicy is searched, from 0.</summary>
+    public static Subfield EgressRound { get; } = OxmField.Registers[7][16, 31];
+
+    public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied")];
+}

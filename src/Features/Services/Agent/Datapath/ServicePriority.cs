@@ -1,0 +1,130 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Entities;
+
+namespace Fabric.Services.Agent;
+
+/// <summary>The flow priorities of Services, by table.</summary>
+internal static class ServicePriority
+{
+    public static class Conntrack
+    {
+        public const ushort HairpinFragment = 310;
+        public const ushort OwnReply = 300;
+        public const ushort Reorder = 260;
+        public const ushort LookUp = 250;
+        public const ushort Found = 240;
+        public const ushort SourceRange = 210;
+        public const ushort Frontend = 200;
+        public const ushort OwnAddress = 150;
+        public const ushort FirstFragment = 145;
+        public const ushort UnknownPort = 140;
+    }
+
+    public static class NodePort
+    {
+        public const ushort Frontend = 200;
+        public const ushort FirstFragment = 145;
+        public const ushort Track = 100;
+    }
+
+    public static class ConntrackState
+    {
+        public const ushort LookUp = 450;
+        public const ushort RefusedToHost = 400;
+        public const ushort PortClash = 360;
+        public const ushort PortLookUp = 350;
+    }
+
+    public static class SourcePort
+    {
+        public const ushort Change = 300;
+        public const ushort Changed = 200;
+        public const ushort Unchanged = 100;
+    }
+
+    public static class ServiceConntrack
+    {
+        public const ushort Invalid = 300;
+        public const ushort Preexisting = 250;
+        public const ushort Known = 200;
+        public const ushort MidStream = 100;
+    }
+
+    public static class ServiceAffinity
+    {
+        public const ushort Learned = 100;
+    }
+
+    public static class ServiceLoadBalance
+    {
+        public const ushort Affinity = 200;
+        public const ushort Choose = 100;
+    }
+
+    public static class EndpointDnat
+    {
+        public const ushort Endpoint = 100;
+    }
+
+    public static class EndpointConntrack
+    {
+        public const ushort OwnReply = 300;
+        public const ushort HairpinFragment = 210;
+        public const ushort Hairpin = 200;
+        public const ushort HostToOwnPod = 190;
+        public const ushort ErrorToPeer = 185;
+        public const ushort NodeToPeer = 180;
+        public const ushort OutsideToPeer = 170;
+        public const ushort ErrorToHost = 165;
+        public const ushort HostToHost = 160;
+        public const ushort Track = 100;
+    }
+
+    public static class ServiceSource
+    {
+        public const ushort Error = 310;
+        public const ushort Reply = 300;
+        public const ushort Unsolicited = 250;
+        public const ushort Refused = 200;
+        public const ushort ToPeer = 150;
+        public const ushort ToHost = 100;
+    }
+
+    public static class Forward
+    {
+        public const ushort Refused = 350;
+    }
+
+    public static class Commit
+    {
+        public const ushort HostToService = 230;
+        public const ushort ToService = 220;
+        public const ushort NoLongerToService = 210;
+    }
+
+    public static class Output
+    {
+        public const ushort MasqueradedReply = 330;
+        public const ushort ServiceReply = 320;
+    }
+
+    internal static Reservations ServicePriorities(this Reservations reservations) => reservations
+        .Priorities(PipelineTable.Conntrack, Conntrack.HairpinFragment, Conntrack.OwnReply, Conntrack.Reorder, Conntrack.LookUp, Conntrack.Found,
+            Conntrack.SourceRange, Conntrack.Frontend, Conntrack.OwnAddress, Conntrack.FirstFragment, Conntrack.UnknownPort)
+        .Priorities(ServiceLayout.NodePortTable, NodePort.Frontend, NodePort.FirstFragment, NodePort.Track)
+        .Priorities(PipelineTable.ConntrackState, ConntrackState.LookUp, ConntrackState.RefusedToHost, ConntrackState.PortClash, ConntrackState.PortLookUp)
+        .Priorities(ServiceLayout.SourcePortTable, SourcePort.Change, SourcePort.Changed, SourcePort.Unchanged)
+        .Priorities(ServiceLayout.ConntrackTable, ServiceConntrack.Invalid, ServiceConntrack.Preexisting, ServiceConntrack.Known,
+            ServiceConntrack.MidStream)
+        .Priorities(ServiceLayout.AffinityTable, ServiceAffinity.Learned)
+        .Priorities(ServiceLayout.LoadBalanceTable, ServiceLoadBalance.Affinity, ServiceLoadBalance.Choose)
+        .Priorities(ServiceLayout.EndpointDnatTable, EndpointDnat.Endpoint)
+        .Priorities(ServiceLayout.EndpointConntrackTable, EndpointConntrack.OwnReply, EndpointConntrack.HairpinFragment, EndpointConntrack.Hairpin,
+            EndpointConntrack.HostToOwnPod, EndpointConntrack.ErrorToPeer, EndpointConntrack.NodeToPeer, EndpointConntrack.OutsideToPeer,
+            EndpointConntrack.ErrorToHost, EndpointConntrack.HostToHost, EndpointConntrack.Track)
+        .Priorities(ServiceLayout.SourceTable, ServiceSource.Error, ServiceSource.Reply, ServiceSource.Unsolicited, ServiceSource.Refused,
+            ServiceSource.ToPeer, ServiceSource.ToHost)
+        .Priorities(PipelineTable.Forward, Forward.Refused)
+        .Priorities(PipelineTable.Commit, Commit.HostToService, Commit.ToService, Commit.NoLongerToService)
+        .Priorities(PipelineTable.Output, Output.MasqueradedReply, Output.ServiceReply);
+}

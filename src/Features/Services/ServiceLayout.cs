@@ -1,0 +1,91 @@
+using Fabric.Entities;
+using Fabric.Ovs.OpenFlow;
+
+namespace Fabric.Services;
+
+/// <summary>The tables, conntrack zones, register bits and ct_mark bits of Services (docs/ovs-pipeline.md).</summary>
+public sealed class ServiceLayout : IFeatureTables
+{
+    /// <summary>Matches local pods' packets to the node's NodePorts.</summary>
+    public const PipelineTable NodePortTable = (PipelineTable)45;
+
+    /// <summary>Changes the source port of a pod's connection that clashes with another one after DNAT.</summary>
+    public const PipelineTable SourcePortTable = (PipelineTable)52;
+
+    /// <summary>Handles the result of the lookup in the Service zone. Packets of established connections continue after NAT.</summary>
+    public const PipelineTable ConntrackTable = (PipelineTable)57;
+
+    /// <summary>The last endpoint of each client, for Services with session affinity. Open vSwitch learns these flows itself.</summary>
+    public const PipelineTable AffinityTable = (PipelineTable)60;
+
+    /// <summary>Chooses an endpoint by the frontend's select group.</summary>
+    public const PipelineTable LoadBalanceTable = (PipelineTable)70;
+
+    /// <summary>Applies DNAT to the endpoint that session affinity selected.</summary>
+    public const PipelineTable EndpointDnatTable = (PipelineTable)80;
+
+    /// <summary>Looks up packets after DNAT in their network's conntrack zone, and returns hairpin traffic to its pod.</summary>
+    public const PipelineTable EndpointConntrackTable = (PipelineTable)82;
+
+    /// <summary>Forwards Service connections of the host and of external clients after SNAT, and the host's replies.</summary>
+    public const PipelineTable SourceTable = (PipelineTable)84;
+
+    /// <summary>
+    /// The zone for DNAT from a Service to its endpoint. It is separate from the network's zone, in which policies see the endpoint's address.
+    /// </summary>
+    public const ushort ServiceZone = NodeNetworks.ServiceZone;
+
+    /// <inheritdoc cref="NodeNetworks.MasqueradeZone"/>
+    public const ushort MasqueradeZone = NodeNetworks.MasqueradeZone;
+
+    /// <summary>reg0[6]: the Service has no endpoint, so the host must reject the connection.</summary>
+    public static Subfield Refused { get; } = OxmField.Registers[0][6, 6];
+
+    /// <summary>reg0[7]: the source was changed: an outside client's address to the gateway's, or a pod's port after a clash.</summary>
+    public static Subfield Masqueraded { get; } = OxmField.Registers[0][7, 7];
+
+    /// <summary>reg0[8]: a reply that arrives from or through the host, for a Service connection that the bridge forwarded there.</summary>
+    public static Subfield HostReply { get; } = OxmField.Registers[0][8, 8];
+
+    /// <summary>reg0[9]: a mid-stream packet to a Service has been looked up in its network's zone, to find an existing connection.</summary>
+    public static Subfield ZoneChecked { get; } = OxmField.Registers[0][9, 9];
+
+    /// <summary>reg0[11]: the packet has been looked up in the Services' zone without translation (<c>ServiceLookupFlows</c>).</summary>
+    public static Subfield LookedUp { get; } = OxmField.Registers[0][11, 11];
+
+    /// <summary>reg0[12]: the packet has been through <c>SourcePortFlows</c>.</summary>
+    public static Subfield PortChecked { get; } = OxmField.Registers[0][12, 12];
+
+    /// <summary>reg0[13]: a fragment that is not to a Service has been through <c>UserspaceFragmentFlows</c>.</summary>
+    public static Subfield Reordered { get; } = OxmField.Registers[0][13, 13];
+
+    /// <summary>reg9: the number of the client's session affinity endpoint; 0: none.</summary>
+    public static Subfield AffinityEndpoint { get; } = OxmField.Registers[9].All;
+
+    /// <summary>The highest bit of <see cref="AffinityEndpoint"/>, which is set in every endpoint number.</summary>
+    public static Subfield HasAffinity { get; } = OxmField.Registers[9][31, 31];
+
+    /// <summary>ct_mark[1]: the connection is to a Service. Replies pass through <see cref="ServiceZone"/>, which reverses the DNAT.</summary>
+    public static Subfield CtToService { get; } = OxmField.CtMark[1, 1];
+
+    /// <summary>ct_mark[2]: SNAT was applied. With <see cref="CtToService"/>, replies pass through <see cref="MasqueradeZone"/> first.</summary>
+    public static Subfield CtMasqueraded { get; } = OxmField.CtMark[2, 2];
+
+    /// <summary>ct_mark[0..1]: the core's <c>FromGateway</c> and <see cref="CtToService"/>, which a commit writes at once.</summary>
+    public static Subfield CtFromGatewayAndToService { get; } = OxmField.CtMark[0, 1];
+
+    /// <summary>ct_mark[1..2]: <see cref="CtToService"/> and <see cref="CtMasqueraded"/>, to match both at once.</summary>
+    public static Subfield CtToServiceAndMasqueraded { get; } = OxmField.CtMark[1, 2];
+
+    public IEnumerable<FeatureTable> Tables =>
+    [
+        new(NodePortTable, "NodePort"),
+        new(SourcePortTable, "SourcePort"),
+        new(ConntrackTable, "ServiceConntrack"),
+        new(AffinityTable, "ServiceAffinity", IsMonitored: false),
+        new(LoadBalanceTable, "ServiceLoadBalance"),
+        new(EndpointDnatTable, "EndpointDnat"),
+        new(EndpointConntrackTable, "EndpointConntrack"),
+        new(SourceTable, "ServiceSource"),
+    ];
+}
