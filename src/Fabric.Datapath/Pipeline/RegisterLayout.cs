@@ -25,7 +25,7 @@ public static class RegisterLayout
     /// <summary>reg0[5]: the bridge has applied DNAT to the packet.</summary>
     public static Subfield Translated { get; } = OxmField.Registers[0][5, 5];
 
-    /// <summary>reg1: the OpenFlow port that Output sends to; 0 while Forward has not chosen.</summary>
+    /// <summary>reg1: the OpenFlow port that Output sends to; 0 until Forward sets it.</summary>
     public static Subfield OutPort { get; } = OxmField.Registers[CoreRegisters.OutPort].All;
 
     /// <summary>reg2: the network, by its VNI; the same number on every node.</summary>

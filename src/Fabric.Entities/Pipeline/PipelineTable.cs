@@ -10,7 +10,7 @@ namespace Fabric.Entities;
 /// </remarks>
 public enum PipelineTable : byte
 {
-    /// <summary>Where the packet comes from: sets the source class, the network and its conntrack zone.</summary>
+    /// <summary>Identifies the packet's origin: sets the source class, the network and its conntrack zone.</summary>
     Classifier = 0,
 
     /// <summary>Pods send only with their own MAC and addresses, and never to a VTEP's overlay port.</summary>

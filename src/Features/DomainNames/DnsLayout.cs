@@ -10,7 +10,7 @@ public sealed class DnsLayout : IFeatureTables
     /// <summary>Holds the lease: for each trusted resolver, a flow that expires unless the agent renews it.</summary>
     public const PipelineTable LeaseTable = (PipelineTable)151;
 
-    /// <summary>Sends a DNS answer to the agent alone while the lease is there, and else to both the pod and the agent.</summary>
+    /// <summary>Sends a DNS answer only to the agent while the lease is valid, and otherwise to both the pod and the agent.</summary>
     public const PipelineTable AnswerTable = (PipelineTable)152;
 
     public const ushort DnsPort = 53;
@@ -21,7 +21,7 @@ public sealed class DnsLayout : IFeatureTables
     /// <summary>Open vSwitch has a short queue for each connection, so the pods are spread over several.</summary>
     public const int Controllers = 8;
 
-    /// <summary>reg0[18]: the lease is there, so the pod gets the answer from the agent.</summary>
+    /// <summary>reg0[18]: the lease is valid, so the pod gets the answer from the agent.</summary>
     public static Subfield IsHeld { get; } = OxmField.Registers[0][18, 18];
 
     /// <summary>

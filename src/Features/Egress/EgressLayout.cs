@@ -14,7 +14,7 @@ public sealed class EgressLayout : IFeatureTables
     public const PipelineTable AddressTable = (PipelineTable)112;
 
     /// <summary>The tunnel key of replies to pods whose egress IP is on another node. The pods' own packets have <see cref="EgressNumber.Key"/>.</summary>
-    public static Vni AnswerKey => Vni.FirstReserved;
+    public static Vni ReplyKey => Vni.FirstReserved;
 
     /// <summary>reg0[10]: arrived through the tunnel with one of these keys. With a <see cref="Number"/> it is a peer's packet, without one a reply.</summary>
     public static Subfield IsFromTunnel { get; } = OxmField.Registers[0][10, 10];

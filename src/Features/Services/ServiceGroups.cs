@@ -38,7 +38,7 @@ public static class ServiceGroups
     public static uint IdOf(ServiceFrontend frontend, TrafficPolicy policy) => frontend.Id | (policy == TrafficPolicy.Local ? 1u << PolicyBit : 0);
 
     /// <summary>Whether a group has the structure of a Service group, for any Service.</summary>
-    public static bool IsOne(GroupDescription group)
+    public static bool IsServiceGroup(GroupDescription group)
     {
         ArgumentNullException.ThrowIfNull(group);
         return group is { Type: GroupType.Select, Buckets.IsEmpty: false } && group.Buckets.All(bucket => bucket.Actions.FirstOrDefault() switch

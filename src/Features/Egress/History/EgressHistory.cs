@@ -26,13 +26,14 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
-        var told = ClusterObserver.Id(EgressChanged.Stream(node));
-        foreach (var way in state.Egress.Ways.Values)
-            yield return new StateItem("egress address", way.Name, way.Name, [("addresses", string.Join(',', way.Exits))], new CauseSelector(told, way.Name));
+        var stream = ClusterObserver.Id(EgressChanged.Stream(node));
+        foreach (var path in state.Egress.Ways.Values)
+            yield return new StateItem("egress address", path.Name, path.Name, [("addresses", string.Join(',', path.Exits))],
+                new CauseSelector(stream, path.Name));
         foreach (var (key, pod) in state.Egress.Pods)
         {
-            if (pod.Number is { } number && state.Egress.Ways.GetValueOrDefault(number) is { } way)
-                yield return new StateItem("egress of pod", key, key, [("leaves by", $"EgressAddress {way.Name}")], new CauseSelector(told, key), pod.Pod);
+            if (pod.Number is { } number && state.Egress.Ways.GetValueOrDefault(number) is { } path)
+                yield return new StateItem("egress of pod", key, key, [("leaves by", $"EgressAddress {path.Name}")], new CauseSelector(stream, key), pod.Pod);
         }
     }
 

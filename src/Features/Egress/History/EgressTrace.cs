@@ -22,7 +22,7 @@ internal sealed class EgressTrace : ITraceStep
     {
         // The sender's MAC was only a mark for the host, which replies to the virtual router.
         PacketOutcome.ToHost host when ToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
-        PacketOutcome.SentToPeer when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.AnswerKey.Value),
+        PacketOutcome.SentToPeer when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.ReplyKey.Value),
         _ => reply,
     };
 
@@ -47,18 +47,18 @@ internal sealed class EgressTrace : ITraceStep
             return null;
         if (flow.Table == (byte)PipelineTable.Forward)
             return "it is not known yet whether an EgressAddress selects the pod";
-        if (flow.Match.Find(EgressLayout.Number.Field) is not { } number || WayOf(node, (ushort)number.Value) is not { } way)
+        if (flow.Match.Find(EgressLayout.Number.Field) is not { } number || PathOf(node, (ushort)number.Value) is not { } path)
             return null;
         var isV6 = IsV6(packet);
-        return way.ExitOf(isV6) is not { } exit ? $"EgressAddress {way.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
-            : exit.Node is null ? $"no node has {exit.Address} of EgressAddress {way.Name}"
-            : $"{node.Name} does not reach node {exit.Node}, which has {exit.Address} of EgressAddress {way.Name}";
+        return path.ExitOf(isV6) is not { } exit ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
+            : exit.Node is null ? $"no node has {exit.Address} of EgressAddress {path.Name}"
+            : $"{node.Name} does not reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
     }
 
     private static string? Words(PastNode node, ushort number, Packet packet) =>
-        WayOf(node, number) is { } way && way.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {way.Name}" : null;
+        PathOf(node, number) is { } path && path.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}" : null;
 
-    private static EgressPath? WayOf(PastNode node, ushort number) =>
+    private static EgressPath? PathOf(PastNode node, ushort number) =>
         number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;
 
     private static bool IsV6(Packet packet) => (ushort)packet[OxmField.EthType] == 0x86dd;

@@ -64,7 +64,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
         && IsOwnPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
-    /// <summary>Of a leg to kube-proxy, only the attempts remain that got no endpoint. The host's entries have the others.</summary>
+    /// <summary>For a leg to kube-proxy, keeps only the attempts that got no endpoint. The host's entries have the others.</summary>
     /// <returns>Null if nothing remains.</returns>
     public TrafficRecord? WithoutTranslated(TrafficRecord record)
     {
@@ -130,7 +130,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             _masqueradedByHost[TupleOf(flow) with { Source = masqueraded }] = sum.Last;
             return true;
         }
-        // To kube-proxy, and back from it.
+        // The legs from the pod to kube-proxy, and from kube-proxy back to the bridge.
         var isHostLeg = IsOwnPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
             || !key.IsUntranslated && _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
         return (key.Mark & s_toService) == 0 && !isHostLeg
@@ -139,7 +139,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
 
     private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
     {
-        // The target's policies see the address that the host has put in.
+        // The target's policies see the address after the host's NAT.
         var arriving = key is { Zone: 0, TranslatedSource: { } masqueraded } && !flow.IsExempt ? flow with { Source = Find(from, masqueraded) } : flow;
         flow = flow with
         {

@@ -14,7 +14,7 @@ internal sealed class ServiceGroupOwner : IGroupOwner
         from owned in FrontendGroups.For(frontend, state.Services.Scope)
         select new OwnedGroup(owned, subject, new FrontendChanged(frontend.Id));
 
-    public bool MayOwn(GroupDescription group, NodeState state) => state.ProxyScope == ServiceScope.Off && ServiceGroups.IsOne(group);
+    public bool MayOwn(GroupDescription group, NodeState state) => state.ProxyScope == ServiceScope.Off && ServiceGroups.IsServiceGroup(group);
 
     public async Task<IReadOnlyDictionary<Because,
         EventEntry>> FindCausesAsync(NodeHistory node, IEnumerable<Because> causes, CancellationToken cancellationToken)

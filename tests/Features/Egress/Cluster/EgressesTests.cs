@@ -42,7 +42,7 @@ public sealed class EgressesTests
         Assert.StartsWith("EgressAddress a has number 2", Set("a", taken: [new EgressNumber(1).Key]), StringComparison.Ordinal);
         Assert.Equal("vni-in-use: a network has VNI 16760834, which is reserved for egress IPs: give that network one below 16760832",
             Set("a", taken: [new EgressNumber(2).Key]));
-        Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [EgressLayout.AnswerKey]), StringComparison.Ordinal);
+        Assert.StartsWith("vni-in-use: a network has VNI 16760832", Set("b", taken: [EgressLayout.ReplyKey]), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -149,8 +149,8 @@ public sealed class EgressFlowsTests
         [
             .. EgressFlows.For(network, [Cidr.Parse("10.96.0.0/12"), Cidr.Parse("172.30.0.1/32"), Cidr.Parse("172.30.0.2/32")], 6),
             .. EgressFlows.ForPeer(network, peer), EgressFlows.ForPod(network, PipelineExample.Pod, new EgressNumber(7), 7).First(),
-            EgressFlows.Elsewhere(network, new EgressNumber(7), false, peer, 7), EgressFlows.Here(network, new EgressNumber(8), false, 8),
-            EgressFlows.Elsewhere(network, new EgressNumber(9), false, null, 9),
+            EgressFlows.ForRemoteIp(network, new EgressNumber(7), false, peer, 7), EgressFlows.ForLocalIp(network, new EgressNumber(8), false, 8),
+            EgressFlows.ForRemoteIp(network, new EgressNumber(9), false, null, 9),
         ];
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).Select(f => f.ToString())), string.Join('\n', documented));
     }

@@ -55,7 +55,7 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
     {
         NeedsLab();
         await _egresses.SetAsync(lab.Node2, lab.Pod1A);
-        await lab.Node1.ChangeAsync([], [EgressFlows.Here(lab.Node1.Parameters, Egresses.Number, v6, 21)]);
+        await lab.Node1.ChangeAsync([], [EgressFlows.ForLocalIp(lab.Node1.Parameters, Egresses.Number, v6, 21)]);
         await using var holder = await lab.Node2.ConnectAsync();
         await using var stale = await lab.Node1.ConnectAsync();
 

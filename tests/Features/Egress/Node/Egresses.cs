@@ -33,8 +33,8 @@ internal sealed class Egresses(PipelineLab lab)
                 .. selected.Where(pod => network.Gateway!.PodCidrs.Any(b => b.Contains(pod.Endpoint.Addresses[0])))
                     .SelectMany(pod => EgressFlows.ForPod(network, pod.Endpoint, Number, 20)),
                 .. new[] { false, true }.Select(v6 => holder == node
-                    ? EgressFlows.Here(network, Number, v6, 21)
-                    : EgressFlows.Elsewhere(network, Number, v6, holder?.AsPeer, 21)),
+                    ? EgressFlows.ForLocalIp(network, Number, v6, 21)
+                    : EgressFlows.ForRemoteIp(network, Number, v6, holder?.AsPeer, 21)),
             ];
             var before = _flows.GetValueOrDefault(node, []);
             await node.ChangeAsync(before.ExceptBy(flows.Select(f => f.Key), f => f.Key), flows);

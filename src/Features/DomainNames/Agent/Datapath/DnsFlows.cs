@@ -65,7 +65,7 @@ internal static class DnsFlows
         }
     }
 
-    /// <summary>The flows that all watched pods share: later fragments that are not from a trusted resolver go straight on.</summary>
+    /// <summary>The flows that all watched pods share: later fragments that are not from a trusted resolver are output directly.</summary>
     public static IEnumerable<Flow> ForBridge(NetworkParameters network) => LaterFragments(network, Match.Any.Reg(DnsLayout.IsHeld, 0)).Select(other => Flow(
         new Cookie(DomainNamesFeature.FlowKind, network.CauseSet), DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Fragment,
             other, FlowAction.Output(RegisterLayout.OutPort)));

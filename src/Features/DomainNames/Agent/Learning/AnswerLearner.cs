@@ -9,7 +9,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>Turns DNS answers into flows and journal entries. It has no clock and does no I/O. Lives on the event loop.</summary>
-/// <param name="isTrusted">Whether a resolver's answers count.</param>
+/// <param name="isTrusted">Whether a resolver's answers are trusted.</param>
 internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Func<IpAddress, bool> isTrusted)
 {
     /// <summary>Pods take turns, so a flood of one delays the others by this many packets at most.</summary>
@@ -44,8 +44,8 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     public bool IsEmpty => _pods.Count == 0;
 
-    /// <summary>Takes the journal's answers. Call it once, before anything else.</summary>
-    /// <param name="hasMissedAnswers">Whether the pods went on while no agent read their answers, so that valid ones may have been renewed.</param>
+    /// <summary>Loads the journal's answers. Call it once, before anything else.</summary>
+    /// <param name="hasMissedAnswers">Whether the pods kept running while no agent read their answers, so that valid ones may have been renewed.</param>
     public void Restore(NodeState state, bool hasMissedAnswers, DateTimeOffset now)
     {
         var recorded = recorder.State;
@@ -98,7 +98,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         static Dictionary<uint, DomainClause> ClausesOf(PolicyState policies) => DomainClauses.In(PolicyFlowSource.DomainClausesOf(policies), policies);
     }
 
-    /// <summary>Takes the addresses that a previous agent has allowed but not journalled, and the expired ones whose flows it has kept.</summary>
+    /// <summary>Adopts the addresses that a previous agent has allowed but not journalled, and the expired ones whose flows it has kept.</summary>
     public void Recover(IEnumerable<Flow> flows, DateTimeOffset now)
     {
         var bySource = _byPort.Values.SelectMany(pod => pod.Watched!.Addresses.Select(address => (address, pod))).ToDictionary();
@@ -124,7 +124,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             pod.SetConnected(targets, now);
     }
 
-    /// <summary>The changes after which a bridge with these flows has the wanted ones.</summary>
+    /// <summary>The changes that turn these flows into the desired ones.</summary>
     public List<FlowMod> Resynchronize(IReadOnlyList<Flow> actual)
     {
         foreach (var pod in _pods.Values)
@@ -267,7 +267,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         }
     }
 
-    /// <summary>Caches a response's aliases, and derives the answers for the names that lead to its own.</summary>
+    /// <summary>Caches a response's aliases, and derives the answers for the names that are aliases of its name.</summary>
     private DnsAnswer[] FollowAliases(PodLearner pod, DnsResponse response, List<DnsAnswer> answers, DateTimeOffset now)
     {
         var targets = new HashSet<string>(StringComparer.Ordinal);
@@ -292,7 +292,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         _batch.HeldSince.Add(received.At);
     }
 
-    /// <summary>The datapath caches a drop, and goes on dropping for some milliseconds after a flow has allowed the address.</summary>
+    /// <summary>The datapath caches a drop, and keeps dropping for some milliseconds after a flow has allowed the address.</summary>
     private void ResendIfAllowed(PodLearner pod, PacketIn denied)
     {
         var policies = _evaluator.State;

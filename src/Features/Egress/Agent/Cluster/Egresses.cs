@@ -99,8 +99,8 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 
     private static Decision Set(State state, Command.Set set, DateTimeOffset at)
     {
-        if (set.Taken.Contains(EgressLayout.AnswerKey))
-            return Refuse(EgressLayout.AnswerKey);
+        if (set.Taken.Contains(EgressLayout.ReplyKey))
+            return Refuse(EgressLayout.ReplyKey);
         if (state.Find(set.Uid) is { } known)
         {
             return set.Taken.Contains(known.Number.Key) ? Refuse(known.Number.Key)
@@ -116,7 +116,7 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
             $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} were deleted just now, and {EgressNumber.Max} are the most: delete some"));
 
         static Decision Refuse(Vni vni) => Decision.Reject(RejectionCode.VniInUse,
-            $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {EgressLayout.AnswerKey}");
+            $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {EgressLayout.ReplyKey}");
     }
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());

@@ -18,11 +18,11 @@ namespace Fabric.Egress.Agent;
 public static class EgressFlows
 {
     /// <summary>The flows that all egress objects share. Deterministic: equal input gives equal flows in equal order.</summary>
-    /// <param name="inside">Destinations that pods reach through their own host, without an egress IP: Services, nodes, and non-masqueraded CIDRs.</param>
-    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<Cidr> inside, ulong causeSet)
+    /// <param name="exempt">Destinations that pods reach through their own host, without an egress IP: Services, nodes, and non-masqueraded CIDRs.</param>
+    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<Cidr> exempt, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        ArgumentNullException.ThrowIfNull(inside);
+        ArgumentNullException.ThrowIfNull(exempt);
         if (network.Gateway is not { } gateway)
             return [];
         var cookie = new Cookie(EgressFeature.FlowKind, causeSet);
@@ -33,7 +33,7 @@ public static class EgressFlows
         foreach (var block in network.ClusterCidrs)
             Add(PipelineTable.Forward, EgressPriority.Forward.PeerToCluster, OfPeer(Match.Any.OfNetwork(network)).To(block));
         Add(PipelineTable.Forward, EgressPriority.Forward.FromPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(EgressLayout.AddressTable));
-        foreach (var block in inside.Distinct().Where(i => gateway.PodCidrs.Any(own => own.IsV6 == i.IsV6)))
+        foreach (var block in exempt.Distinct().Where(i => gateway.PodCidrs.Any(own => own.IsV6 == i.IsV6)))
         {
             Add(PipelineTable.Forward, EgressPriority.Forward.Exempt, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
                 [.. ToGateway(network, gateway, AfterForward)]);
@@ -49,7 +49,7 @@ public static class EgressFlows
             Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(EgressLayout.CtViaEgress, 0));
         }
         Add(PipelineTable.Output, EgressPriority.Output.Reply, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(EgressLayout.CtViaEgress, 1),
-            FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Output(RegisterLayout.OutPort));
+            FlowAction.SetField(OxmField.TunId, EgressLayout.ReplyKey.Value), FlowAction.Output(RegisterLayout.OutPort));
         return flows.ToImmutable();
 
         void Commit(Match match) => Add(PipelineTable.Commit, EgressPriority.Commit.FromPeer, match,
@@ -76,11 +76,11 @@ public static class EgressFlows
         {
             var from = PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), vtep, own);
             yield return EgressRedirects.ForPeer(network, peer, from);
-            yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.AnswerKey.Value), [.. enter]);
+            yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.ReplyKey.Value), [.. enter]);
             foreach (var block in peer.PodCidrs)
             {
                 yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-                    from.TunId(EgressLayout.AnswerKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. enter]);
+                    from.TunId(EgressLayout.ReplyKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. enter]);
             }
         }
     }
@@ -91,16 +91,16 @@ public static class EgressFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
-        ActionList leave = number is { } known
+        ActionList actions = number is { } known
             ? [FlowAction.Load(EgressLayout.Number, known.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
                 Goto(EgressLayout.AddressTable)]
             : ActionList.Drop;
         return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, EgressPriority.Forward.FromPod,
-            Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. leave]));
+            Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. actions]));
     }
 
     /// <summary>The flow for an egress IP that this node holds. It sends packets to the host, which identifies the object by the source MAC.</summary>
-    public static Flow Here(NetworkParameters network, EgressNumber number, bool v6, ulong causeSet)
+    public static Flow ForLocalIp(NetworkParameters network, EgressNumber number, bool v6, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
         var gateway = network.Gateway!;
@@ -111,12 +111,12 @@ public static class EgressFlows
 
     /// <summary>The flow for an egress IP that a peer holds. Packets from peers are not forwarded, because their sender's state is stale.</summary>
     /// <param name="peer">Null: no node holds the address, or that node is unreachable. The pods' egress traffic is dropped.</param>
-    public static Flow Elsewhere(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong causeSet)
+    public static Flow ForRemoteIp(NetworkParameters network, EgressNumber number, bool v6, Peer? peer, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return peer is not null && PeerFlows.VtepPairs(network, peer) is [var way, ..]
+        return peer is not null && PeerFlows.VtepPairs(network, peer) is [var vteps, ..]
             ? Exit(Of(number, v6).OfSource(PacketSource.Pod), causeSet,
-                [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.SetEndpoints(network, way)])])
+                [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.SetEndpoints(network, vteps)])])
             : Exit(Of(number, v6), causeSet);
     }
 

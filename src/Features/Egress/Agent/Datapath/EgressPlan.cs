@@ -83,8 +83,8 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         _owners.ExceptWith(gone);
 
         Flow Exit(EgressPath way, bool v6) => way.ExitOf(v6)?.Node is { } holder && holder == own
-            ? EgressFlows.Here(network, way.Number, v6, CauseOf(way.Owner))
-            : EgressFlows.Elsewhere(network, way.Number, v6, way.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(way.Owner));
+            ? EgressFlows.ForLocalIp(network, way.Number, v6, CauseOf(way.Owner))
+            : EgressFlows.ForRemoteIp(network, way.Number, v6, way.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(way.Owner));
     }
 
     private void PlanPods(Plan.Builder plan, NodeState state, NodeName own)

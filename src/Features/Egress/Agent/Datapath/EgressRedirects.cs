@@ -28,14 +28,14 @@ public static class EgressRedirects
     public static PacketOut? To(NetworkParameters network, Peer peer, EgressNumber number, bool v6)
     {
         ArgumentNullException.ThrowIfNull(network);
-        if (PeerFlows.VtepPairs(network, peer) is not [var way, ..])
+        if (PeerFlows.VtepPairs(network, peer) is not [var vteps, ..])
             return null;
         var frame = new byte[FrameBytes];
         BinaryPrimitives.WriteUInt64BigEndian(frame, (VirtualMac.Value.Bits & ~0xffffUL | (v6 ? 0x86ddUL : 0x0800UL)) << 16);
         BinaryPrimitives.WriteUInt64BigEndian(frame.AsSpan(6), EgressLayout.MacOf(number).Bits << 16 | EtherType);
         return new PacketOut(frame,
         [
-            FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), .. PeerFlows.SetEndpoints(network, way),
+            FlowAction.SetField(OxmField.TunId, EgressLayout.ReplyKey.Value), .. PeerFlows.SetEndpoints(network, vteps),
             FlowAction.Output(new Fabric.Ovs.OpenFlow.OfPort(network.TunnelPort.Value)),
         ]);
     }
@@ -55,7 +55,7 @@ public static class EgressRedirects
             Priority = EgressPriority.EgressRedirect.Learned, Cookie = new Cookie(EgressFeature.FlowKind, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
         };
         return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, EgressPriority.Classifier.Redirect,
-            from.TunId(EgressLayout.AnswerKey.Value).EthType(EtherType), learn);
+            from.TunId(EgressLayout.ReplyKey.Value).EthType(EtherType), learn);
     }
 
     /// <summary>Sends a packet to the tunnel endpoint that a learned flow has set.</summary>
@@ -63,7 +63,7 @@ public static class EgressRedirects
         cookie, EgressLayout.AddressTable, EgressPriority.EgressAddress.Redirected, Family(v6).Reg(EgressLayout.Redirected, 1),
         [
             .. PeerFlows.ToTunnel(network,
-                [FlowAction.SetField(OxmField.TunId, EgressLayout.AnswerKey.Value), FlowAction.Move(EgressLayout.Number, OxmField.TunId[0, 11])]),
+                [FlowAction.SetField(OxmField.TunId, EgressLayout.ReplyKey.Value), FlowAction.Move(EgressLayout.Number, OxmField.TunId[0, 11])]),
         ]);
 
     internal static bool IsLearned(Flow flow) => flow is { Table: (byte)EgressLayout.RedirectTable, HardTimeout: > 0 } && Cookie.TryRead(flow.Cookie, out _);

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>The routing rule and table that lead this node's tunnel packets into WireGuard.</summary>
+/// <summary>The routing rule and table that send this node's tunnel packets into WireGuard.</summary>
 /// <remarks>
 /// A peer without a route there is reached by the main table, in plaintext. In strict mode a blackhole route prevents that. The rule stays in front of other
 /// programs' rules: one that is added without a priority, as by wg-quick, comes before all existing ones.

@@ -21,36 +21,36 @@ internal static class MidStreamFlows
         0, [Goto(PipelineTable.MidStream)]));
 
     /// <summary>The flows for one pod address.</summary>
-    /// <param name="judged">The directions in which policies may drop a connection of the pod.</param>
+    /// <param name="filtered">The directions in which policies may drop a connection of the pod.</param>
     /// <param name="zone">The conntrack zone of the pod's network, in which the address is unique.</param>
     /// <param name="servers">Null if not known yet, which stalls the pod's mid-stream packets.</param>
-    internal static IEnumerable<PolicyPart> OfPod(IReadOnlyCollection<PolicyDirection> judged, ushort zone, IpAddress address, PodServers? servers)
+    internal static IEnumerable<PolicyPart> OfPod(IReadOnlyCollection<PolicyDirection> filtered, ushort zone, IpAddress address, PodServers? servers)
     {
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         var any = Match.Any.Reg(RegisterLayout.Zone, zone);
         var (from, to) = (any.From(address).NwProto(PortRange.Tcp), any.To(address).NwProto(PortRange.Tcp));
         // Ingress rules would be bypassed if the pod's own packets could recreate the connection.
-        if (judged.Contains(PolicyDirection.Ingress))
+        if (filtered.Contains(PolicyDirection.Ingress))
         {
             foreach (var match in servers switch
             {
                 null => [from],
                 { Ports: { } ports } => ports.Select(port => from.TpSrc(port)),
-                _ => [from.TpDst(FirstClient, FirstClient)],
+                _ => [from.TpDst(FirstClientPort, FirstClientPort)],
             })
                 yield return Part(PolicyPriority.MidStream.FromServer, match, ActionList.Drop);
         }
-        if (!judged.Contains(PolicyDirection.Egress))
+        if (!filtered.Contains(PolicyDirection.Egress))
             yield break;
         foreach (var port in servers?.Ports ?? [])
             yield return Part(PolicyPriority.MidStream.ToServer, to.TpDst(port), [Goto(AfterConntrackState)]);
-        yield return Part(PolicyPriority.MidStream.ToClient, servers is { Ports: null } ? to.TpDst(FirstClient, FirstClient) : to, ActionList.Drop);
+        yield return Part(PolicyPriority.MidStream.ToClient, servers is { Ports: null } ? to.TpDst(FirstClientPort, FirstClientPort) : to, ActionList.Drop);
 
         PolicyPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
     }
 
     // The fallback if the pod can't be scanned: ports from this number up are mostly client ports.
-    private const ushort FirstClient = 0x8000;
+    private const ushort FirstClientPort = 0x8000;
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);
 }

@@ -21,7 +21,7 @@ public sealed class PolicyCounters
         var places = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePosition.Of(r, orders)));
         var parts = places.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
         if (state.Bridge.Configured is { } bridge)
-            parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfRuling(r, bridge.Vni, []).First()));
+            parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, []).First()));
         var isUserspace = state.Bridge.Configured is { } configured && !DatapathTypes.IsKernel(configured.DatapathType);
         foreach (var (pod, network, address) in Selected(state))
         {

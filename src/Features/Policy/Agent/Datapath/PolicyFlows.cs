@@ -18,7 +18,7 @@ internal static class PolicyFlows
     // Rule ids never get this high.
     private const uint ClosedToNode = uint.MaxValue;
     private const uint IsolatedToNode = uint.MaxValue - 1;
-    private const uint FirstServiceRuling = 1u << 31;
+    private const uint FirstServiceVerdict = 1u << 31;
 
     /// <summary>
     /// Each round is another table lookup, and Open vSwitch allows at most 64 resubmits for a packet. All later rounds are merged into the last one.
@@ -28,29 +28,29 @@ internal static class PolicyFlows
     private static readonly ActionList Copy = [new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0)];
 
     /// <summary>The rule's verdict flow for packets that meet its conditions, and the clauses for its ports.</summary>
-    internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePosition place)
+    internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePosition position)
     {
-        if (place.Clauses == 1)
+        if (position.Clauses == 1)
             yield break;
-        yield return new PolicyPart(PolicyOwner.Of(rule), Key(place.Table, place.Decision, Match.Any.ConjId(rule.Id)), rule.Id, place.Verdict);
+        yield return new PolicyPart(PolicyOwner.Of(rule), Key(position.Table, position.Decision, Match.Any.ConjId(rule.Id)), rule.Id, position.Verdict);
         if (rule.Domain is not null)
-            yield return OfDomain(rule, place);
+            yield return OfDomain(rule, position);
         foreach (var ports in rule.Ports ?? [])
         {
             foreach (var match in PolicyMatches.Ports(ports))
-                yield return Clause(PolicyOwner.Of(ports), rule, place, match, rule.Peers is null ? 2 : 3);
+                yield return Clause(PolicyOwner.Of(ports), rule, position, match, rule.Peers is null ? 2 : 3);
         }
     }
 
     /// <summary>The port clauses for later fragments, which only the userspace datapath needs.</summary>
-    internal static IEnumerable<PolicyPart> OfLaterFragments(PolicyRule rule, RulePosition place) =>
+    internal static IEnumerable<PolicyPart> OfLaterFragments(PolicyRule rule, RulePosition position) =>
         from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).Take(1)
         from v6 in (bool[])[false, true]
-        select Clause(PolicyOwner.Of(ports), rule, place, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
+        select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
 
     /// <summary>The peer clause for connections that a domain name has accepted before. The clauses for new ones come from DNS answers.</summary>
-    internal static PolicyPart OfDomain(PolicyRule rule, RulePosition place) =>
-        Clause(PolicyOwner.Domains, rule, place, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
+    internal static PolicyPart OfDomain(PolicyRule rule, RulePosition position) =>
+        Clause(PolicyOwner.Domains, rule, position, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
 
     /// <summary>The rounds of a table: a packet that matches no rule in one round is looked up again in the next.</summary>
     /// <param name="last">The number of the last round.</param>
@@ -63,42 +63,42 @@ internal static class PolicyFlows
     }
 
     /// <summary>The round clause of a NetworkPolicy rule that has conditions.</summary>
-    internal static PolicyPart OfRound(PolicyRule rule, RulePosition place, int round) => Clause(
-        PolicyOwner.Rounds, rule, place, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), place.Clauses);
+    internal static PolicyPart OfRound(PolicyRule rule, RulePosition position, int round) => Clause(
+        PolicyOwner.Rounds, rule, position, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), position.Clauses);
 
     private static Subfield RoundOf(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
     /// <summary>A member of one of the sets that the rule names.</summary>
-    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition place, PolicyPeer peer, bool isUserspace) =>
+    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition position, PolicyPeer peer, bool isUserspace) =>
         ToNamedPort(PolicyMatches.Peer(rule.Direction, peer.Block), rule, peer.Port, isUserspace)
-            .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, place, match, 2));
+            .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));
 
     /// <summary>An address of a pod that policies select.</summary>
-    /// <param name="placeOf">Looks up a rule of the pod; null if the node does not know it.</param>
+    /// <param name="positionOf">Looks up a rule of the pod; null if the node does not know it.</param>
     internal static IEnumerable<PolicyPart> OfPod(
-        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> placeOf, bool isUserspace)
+        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> positionOf, bool isUserspace)
     {
         var (from, to) = (PolicyMatches.Subject(PolicyDirection.Egress, network, address), PolicyMatches.Subject(PolicyDirection.Ingress, network, address));
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         foreach (var (_, flow) in Undecided(pod, network, address))
-            yield return new PolicyPart(owner, flow, 0, DropAnd(pod.LogsDrops));
+            yield return new PolicyPart(owner, flow, 0, DropActions(pod.LogsDrops));
         if (pod.IsClosed)
         {
             if (pod.Network is null)
                 yield return ToNode(owner, from, isClosed: true, clause: 1);
             yield break;
         }
-        var rules = pod.Rules.Select(r => (Applied: r, Known: placeOf(r.Rule))).Where(r => r.Known is not null).ToArray();
+        var rules = pod.Rules.Select(r => (Applied: r, Known: positionOf(r.Rule))).Where(r => r.Known is not null).ToArray();
         foreach (var (applied, known) in rules)
         {
-            var (rule, place) = known!.Value;
+            var (rule, position) = known!.Value;
             foreach (var match in ToNamedPort(rule.Direction == PolicyDirection.Egress ? from : to, rule, applied.Port, isUserspace))
             {
-                yield return place.Clauses == 1
-                    ? new PolicyPart(owner, Key(place.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
-                        ? PolicyPriority.Rules.AllOfPort : place.Priority, match), rule.Id, place.Verdict)
-                    : Clause(owner, rule, place, match, 1);
+                yield return position.Clauses == 1
+                    ? new PolicyPart(owner, Key(position.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
+                        ? PolicyPriority.Rules.AllOfPort : position.Priority, match), rule.Id, position.Verdict)
+                    : Clause(owner, rule, position, match, 1);
             }
         }
         if (pod.IsEgressIsolated && pod.Network is null)
@@ -106,7 +106,7 @@ internal static class PolicyFlows
     }
 
     /// <summary>The directions in which policies may drop a pod's connections, because the pod is isolated or a rule denies them.</summary>
-    internal static PolicyDirection[] JudgedFor(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.IsClosed ? [] :
+    internal static PolicyDirection[] FilteredDirections(PodPolicies pod, Func<uint, PolicyRule?> ruleOf) => pod.IsClosed ? [] :
     [
         .. new[] { (PolicyDirection.Ingress, pod.IsIngressIsolated), (PolicyDirection.Egress, pod.IsEgressIsolated) }
             .Where(d => d.Item2 || pod.Rules.Any(r => ruleOf(r.Rule) is { Action: PolicyAction.Deny } rule && rule.Direction == d.Item1)).Select(d => d.Item1),
@@ -142,9 +142,9 @@ internal static class PolicyFlows
 
     /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>
     /// <param name="addresses">The pods' addresses.</param>
-    internal static IEnumerable<PolicyPart> OfRuling(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
+    internal static IEnumerable<PolicyPart> OfServiceVerdict(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
     {
-        var id = FirstServiceRuling + (uint)verdict.Number;
+        var id = FirstServiceVerdict + (uint)verdict.Number;
         var priority = (ushort)Math.Min(
             PolicyPriority.Rules.OutsideService + verdict.Number / RulePosition.RulesOfOnePriority, PolicyPriority.Rules.Closed - 1);
         yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
@@ -152,7 +152,7 @@ internal static class PolicyFlows
             PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
             // The pod's own flow in that table drops and counts the packet.
             PolicyOutcome.NoRule => [Goto(PipelineTable.EgressDefault)],
-            _ => DropAnd(verdict.LogsDrops),
+            _ => DropActions(verdict.LogsDrops),
         });
         foreach (var service in verdict.Services)
         {
@@ -180,7 +180,7 @@ internal static class PolicyFlows
         part.Owner == PolicyOwner.Rounds || part.Key.Priority is PolicyPriority.Rules.OwnNode or PolicyPriority.Rules.Service;
 
     /// <summary>Drops a packet. For logging, the agent gets a copy, rate-limited by <see cref="DropMeter"/>.</summary>
-    internal static ActionList DropAnd(bool logs) => logs ? Copy : ActionList.Drop;
+    internal static ActionList DropActions(bool logs) => logs ? Copy : ActionList.Drop;
 
     /// <summary>
     /// Limits the copies of dropped packets to about 50 a second for the whole node. The datapath enforces the limit, so excess packets cost neither
@@ -211,8 +211,8 @@ internal static class PolicyFlows
     private static (PipelineTable Table, uint Id) NodeConjunction(bool isClosed) =>
         isClosed ? (PipelineTable.EgressAdmin, ClosedToNode) : (PipelineTable.EgressPolicy, IsolatedToNode);
 
-    private static PolicyPart Clause(PersistenceId owner, PolicyRule rule, RulePosition place, Match match, int clause) =>
-        new(owner, Key(place.Table, place.Priority, match), rule.Id, [FlowAction.Conjunction(rule.Id, clause, place.Clauses)]);
+    private static PolicyPart Clause(PersistenceId owner, PolicyRule rule, RulePosition position, Match match, int clause) =>
+        new(owner, Key(position.Table, position.Priority, match), rule.Id, [FlowAction.Conjunction(rule.Id, clause, position.Clauses)]);
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);
 }

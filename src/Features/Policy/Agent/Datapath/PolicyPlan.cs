@@ -182,7 +182,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             }
             if (network is not { } vni || PoliciesOf(port, state) is not { } policies)
                 continue;
-            var (servers, judged) = (_servers.GetValueOrDefault(attachment), PolicyFlows.JudgedFor(policies, id => PlaceOf(id)?.Rule));
+            var (servers, judged) = (_servers.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PlaceOf(id)?.Rule));
             var zone = (ushort)state.ZoneOf(port, bridge)!.Value;
             var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PlaceOf, _isUserspace)
                 .Concat(MidStreamFlows.OfPod(judged, zone, a.Address, servers))).ToImmutableArray();

@@ -73,14 +73,14 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
             PolicyTier.NetworkPolicy => TableOf(rule.Direction, PolicyTier.Baseline),
             _ => After(rule.Direction),
         })],
-        _ => PolicyFlows.DropAnd(rule.LogsDrops),
+        _ => PolicyFlows.DropActions(rule.LogsDrops),
     };
 }
 
 /// <summary>Ranks the orders of ClusterNetworkPolicy rules, so that each gets its own OpenFlow priorities.</summary>
 internal sealed class RuleOrders
 {
-    private const int Most = 29_900;
+    private const int MaxRanks = 29_900;
 
     // Null: each order is its own rank.
     private readonly int[]? _orders;
@@ -94,8 +94,8 @@ internal sealed class RuleOrders
     internal static RuleOrders Of(IEnumerable<PolicyRule> rules)
     {
         int[] orders = [.. rules.Where(r => r.Tier != PolicyTier.NetworkPolicy).Select(r => r.Order).Distinct().Order()];
-        return new RuleOrders(orders is [] || orders[0] >= 0 && orders[^1] < Most ? null : orders);
+        return new RuleOrders(orders is [] || orders[0] >= 0 && orders[^1] < MaxRanks ? null : orders);
     }
 
-    internal int RankOf(int order) => _orders is null ? order : Math.Min(Array.BinarySearch(_orders, order), Most - 1);
+    internal int RankOf(int order) => _orders is null ? order : Math.Min(Array.BinarySearch(_orders, order), MaxRanks - 1);
 }

@@ -38,7 +38,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         return
         [
             .. ServiceEvaluator.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
-            .. rulings.SelectMany(r => PolicyFlows.OfRuling(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
+            .. rulings.SelectMany(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
         ];
     }
 

@@ -129,7 +129,7 @@ internal sealed class SharedFlows(DropCopies copies)
             if (!inOrder[0].IsDrop)
                 return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
 
-            var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropAnd(copies == DropCopies.All);
+            var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropActions(copies == DropCopies.All);
             return showsDenied ? [FlowAction.Resubmit((byte)PolicyLayout.EgressDeniedTable), .. drop] : drop;
         }
     }

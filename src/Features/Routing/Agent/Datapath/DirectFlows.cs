@@ -15,7 +15,7 @@ public static class DirectFlows
 {
     private const byte EchoReply = 0, EchoReplyV6 = 129;
 
-    /// <summary>What all peers need together.</summary>
+    /// <summary>The flows that all peers share.</summary>
     public static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The nftables table that takes peers' direct packets from the node's interfaces to the bridge.</summary>
+/// <summary>The nftables table that forwards peers' direct packets from the node's interfaces to the bridge.</summary>
 /// <remarks>
 /// Routing could not do that. It delivers packets for the gateway's own addresses to the host, although they may be replies that the bridge must translate.
 /// </remarks>
@@ -14,7 +14,7 @@ internal static class DirectIngress
 {
     public const string Table = "netdev fabric-direct";
 
-    /// <summary>The interfaces that may lead to peers. An unnumbered uplink has only a link-local address.</summary>
+    /// <summary>The interfaces that may have a route to peers. An unnumbered uplink has only a link-local address.</summary>
     public static IEnumerable<string> DevicesOf(RouteNetlink host)
     {
         var addressed = host.ListAddresses().Select(address => address.LinkIndex).ToHashSet();

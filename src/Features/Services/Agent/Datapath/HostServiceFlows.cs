@@ -50,8 +50,8 @@ public static class HostServiceFlows
             flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.IdentityOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
             Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.RefusedToHost, host.Reg(ServiceLayout.Refused, 1), From(client));
             AddEndpoints(v6, host, client);
-            var answer = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.HostReply, 1);
-            ActionList back =
+            var reply = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.HostReply, 1);
+            ActionList reverseDnat =
             [
                 FlowAction.Load(ServiceLayout.HostReply, 0),
                 FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)ServiceLayout.SourceTable, nat: NatAction.Existing),
@@ -59,10 +59,10 @@ public static class HostServiceFlows
             // The host sends "port unreachable" from one of its own addresses, and would drop a packet that arrives with that source.
             if (!v6)
             {
-                Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Error, answer.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
-                    [FlowAction.SetField(OxmField.IpSrc, client.ToNet()), .. back]);
+                Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Error, reply.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk),
+                    [FlowAction.SetField(OxmField.IpSrc, client.ToNet()), .. reverseDnat]);
             }
-            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Reply, answer, [.. back]);
+            Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Reply, reply, [.. reverseDnat]);
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Unsolicited, family.Reg(ServiceLayout.HostReply, 1));
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.Refused, family.Reg(ServiceLayout.Refused, 1), ToHost(VirtualMac.RejectMarker));
             Add(ServiceLayout.SourceTable, ServicePriority.ServiceSource.ToPeer, family.Reg(ServiceLayout.Masqueraded, 1),
@@ -133,19 +133,19 @@ public static class HostServiceFlows
         if (frontend.SourceRanges is not { } ranges || frontend.Addresses.All(a => a.Kind != ServiceAddressKind.LoadBalancer))
             yield break;
         var restricted = frontend.Portal(isRestricted: true);
-        var asked = host.To(restricted.Address).TpDst(restricted.Port);
+        var toRestricted = host.To(restricted.Address).TpDst(restricted.Port);
         // The gateway's addresses are in the pod CIDR, and a source range that covers the pods is not meant to allow the nodes.
         if (own.Except(network.Gateway?.Addresses ?? []).Any(address => ranges.Any(range => range.Contains(address))))
         {
-            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 1),
+            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, toRestricted.Reg(RegisterLayout.FromNode, 1),
                 [.. Enter(TrafficPolicy.Cluster)]);
         }
         foreach (var range in ranges.Distinct())
         {
-            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, asked.Reg(RegisterLayout.FromNode, 0).From(range),
+            yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.SourceRange, toRestricted.Reg(RegisterLayout.FromNode, 0).From(range),
                 [.. Enter(frontend.ExternalPolicy)]);
         }
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, asked);
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, toRestricted);
 
         IEnumerable<Flow> Open(Match match, ushort priority) => frontend.ExternalPolicy == TrafficPolicy.Cluster
             ? [Flow(cookie, PipelineTable.Conntrack, priority, match, [.. Enter(TrafficPolicy.Cluster)])]

@@ -52,7 +52,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     {
         var again = _kept.Look([.. flows.Where(ServiceGroups.IsLearned)], Served(state));
         flows.RemoveAll(ServiceGroups.IsLearned);
-        unplanned.RemoveAll(ServiceGroups.IsOne);
+        unplanned.RemoveAll(ServiceGroups.IsServiceGroup);
         return again;
     }
 

@@ -14,7 +14,7 @@ namespace Fabric.Services.Agent;
 public static class ServiceFlows
 {
     /// <summary>The source address of hairpin connections, which a Service sends back to the client pod. Replies to it go to the bridge.</summary>
-    private static readonly IpAddress[] s_itself = [IpAddress.Parse("169.254.1.2"), IpAddress.Parse("100::2")];
+    private static readonly IpAddress[] s_hairpinSources = [IpAddress.Parse("169.254.1.2"), IpAddress.Parse("100::2")];
 
     /// <summary>The flows that all Services share. Deterministic: equal input gives equal flows in equal order.</summary>
     public static ImmutableArray<Flow> For(NetworkParameters network, ulong causeSet)
@@ -52,7 +52,7 @@ public static class ServiceFlows
                 FlowAction.Load(ServiceLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)ServiceLayout.ConntrackTable));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
             Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply,
-                Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(s_itself[v6 ? 1 : 0]),
+                Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]),
                 FlowAction.Move(source, target), Translate(ServiceLayout.EndpointConntrackTable));
             flows.AddRange(ServiceLookupFlows.For(network, cookie, v6));
             flows.AddRange(SourcePortFlows.For(network, cookie, v6));
@@ -110,16 +110,16 @@ public static class ServiceFlows
 
         IEnumerable<Flow> For(IpAddress address)
         {
-            var (own, itself) = (Match.Any.From(pod.Port).From(address), s_itself[address.IsV6 ? 1 : 0]);
+            var (own, hairpinSource) = (Match.Any.From(pod.Port).From(address), s_hairpinSources[address.IsV6 ? 1 : 0]);
             return
             [
                 Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Hairpin, own.To(address),
                 [
-                    FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, itself.ToNet()),
+                    FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToNet()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
                 ]),
                 SourcePortFlows.Change(own, address, cookie),
-                .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, itself, cookie) : [],
+                .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, hairpinSource, cookie) : [],
             ];
         }
     }
@@ -140,10 +140,10 @@ public static class ServiceFlows
         var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var isForAll = scope == ServiceScope.All;
-        var asked = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
+        var toPort = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
         foreach (var address in frontend.Addresses.Where(a => isForAll && a.Kind != ServiceAddressKind.Cluster || !own.Contains(a.Address)))
         {
-            var to = asked.To(address.Address);
+            var to = toPort.To(address.Address);
             to = isForAll && address.Kind == ServiceAddressKind.Cluster ? to.OfPodOrHost() : to.OfSource(PacketSource.Pod);
             var enter = Enter(frontend, ServiceGroups.PolicyOf(frontend, address.Kind));
             if (address.Kind != ServiceAddressKind.LoadBalancer || frontend.SourceRanges is not { } ranges)

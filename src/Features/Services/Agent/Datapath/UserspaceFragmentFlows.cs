@@ -36,14 +36,14 @@ internal static class UserspaceFragmentFlows
     /// IPv4 fragments between a pod and itself. Setting an address would damage the later ones, whose payload the userspace datapath takes for a UDP header
     /// with a checksum. Conntrack changes the address instead, and either direction may create its entry.
     /// </summary>
-    /// <param name="itself">The source address that the pod sees on its hairpin connections.</param>
-    public static IEnumerable<Flow> ForHairpin(NetworkParameters network, PodEndpoint pod, IpAddress address, IpAddress itself, Cookie cookie)
+    /// <param name="hairpinSource">The source address that the pod sees on its hairpin connections.</param>
+    public static IEnumerable<Flow> ForHairpin(NetworkParameters network, PodEndpoint pod, IpAddress address, IpAddress hairpinSource, Cookie cookie)
     {
         var sent = Match.Any.From(pod.Port).From(address).IpFrag(IpFragment.Yes);
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinFragment, sent.To(itself),
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.HairpinFragment, sent.To(hairpinSource),
             Commit(NatAction.Dst(address.ToNet())), ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
         yield return Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.HairpinFragment, sent.To(address),
-            [Commit(NatAction.Src(itself.ToNet())), .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort]);
+            [Commit(NatAction.Src(hairpinSource.ToNet())), .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort]);
 
         static FlowAction Commit(NatAction nat) => FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, nat: nat);
     }

@@ -84,7 +84,7 @@ public sealed class ServiceGroupsTests
 
         // Without a table to continue in, the packet ends here.
         Assert.Equal("ct(commit,zone=NXM_NX_REG3[0..15])", $"{Assert.Single(Assert.Single(group.Buckets).Actions)}");
-        Assert.True(ServiceGroups.IsOne(group));
+        Assert.True(ServiceGroups.IsServiceGroup(group));
     }
 
     [Fact]
