@@ -45,25 +45,13 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         finally
         {
             // The node may be about to be deleted.
-            await FlushAsync(s_stopTimeout);
+            await UploadWithinAsync(s_stopTimeout);
             server.Dispose();
         }
     }
 
     /// <summary>Uploads everything up to now, unless the server is known to be away.</summary>
-    public async Task FlushAsync(TimeSpan timeout)
-    {
-        using var deadline = new CancellationTokenSource(timeout, time);
-        try
-        {
-            if (_fault is null)
-                await UploadAsync(deadline.Token);
-        }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
-        {
-            log.Debug($"the history was not uploaded within {timeout.TotalSeconds:0} s");
-        }
-    }
+    public Task FlushAsync(TimeSpan timeout) => _fault is null ? UploadWithinAsync(timeout) : Task.CompletedTask;
 
     public AgentStatus AddTo(AgentStatus status)
     {
@@ -80,6 +68,19 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         metrics.Set("fabric_history_lag_seconds", "The age of the newest history that the history server has of this node.", Math.Max(0, Lag.TotalSeconds));
         metrics.Counter("fabric_history_sent_bytes_total", "Bytes uploaded to the history server.").IncTo(_sentBytes);
         return Task.CompletedTask;
+    }
+
+    private async Task UploadWithinAsync(TimeSpan timeout)
+    {
+        using var deadline = new CancellationTokenSource(timeout, time);
+        try
+        {
+            await UploadAsync(deadline.Token);
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            log.Debug($"the history was not uploaded within {timeout.TotalSeconds:0} s");
+        }
     }
 
     private async Task UploadAsync(CancellationToken cancellationToken)

@@ -10,11 +10,14 @@ namespace Fabric.Archive;
 /// <param name="journal">The path of the node's journal. The other files are beside it.</param>
 public sealed class NodeExport(NodeName node, string journal, UploadPosition start)
 {
-    /// <summary>Limits the size of a segment while the node catches up. It divides an hour.</summary>
-    private static readonly TimeSpan s_maxLength = TimeSpan.FromMinutes(15);
+    /// <summary>Limits the size of a segment while the node catches up. Each divides an hour, and the next applies if a segment is too large.</summary>
+    private static readonly TimeSpan[] s_maxLengths = [TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(5)];
 
-    private readonly TrafficChangeReader _traffic = new(TrafficFile.Beside(journal));
+    private TrafficChangeReader _traffic = new(TrafficFile.Beside(journal));
     private SegmentHeader? _last = start.Last is { } last && last.Id.To > start.AcceptsSince ? last : null;
+    private int _lengthIndex;
+
+    public int MaxSegmentBytes { get; init; } = Segment.MaxBytes;
 
     /// <summary>The time from which the node's files are complete.</summary>
     /// <exception cref="HistoryException">The journal is missing or empty.</exception>
@@ -51,12 +54,21 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
             var from = new[] { _last?.Id.To, start.AcceptsSince, await history.FirstStateTimeAsync(cancellationToken) }.Max()!.Value;
             segment = from < now ? await ReadAsync(history, IdOf(from, from, now), identity, [], cancellationToken) : null;
         }
+        if (segment?.Bytes.Length > MaxSegmentBytes && _lengthIndex + 1 < s_maxLengths.Length)
+        {
+            // The reader would omit the rows of the discarded segment.
+            (_lengthIndex, _traffic) = (_lengthIndex + 1, new TrafficChangeReader(TrafficFile.Beside(journal)));
+            return await ReadNextAsync(identity, now, cancellationToken);
+        }
+
+        if (segment?.Id.To is { } end && end == SegmentId.Floor(end, s_maxLengths[0]))
+            _lengthIndex = 0;
         _last = segment?.Header ?? _last;
         return segment;
     }
 
     private SegmentId IdOf(DateTimeOffset series, DateTimeOffset from, DateTimeOffset now) =>
-        new(node, series, from, new[] { now, SegmentId.Floor(from, s_maxLength) + s_maxLength }.Min());
+        new(node, series, from, new[] { now, SegmentId.Floor(from, s_maxLengths[_lengthIndex]) + s_maxLengths[_lengthIndex] }.Min());
 
     /// <returns>Null if a journal does not continue at its position, so that a new series must begin.</returns>
     private async Task<Segment?> ReadAsync(

@@ -33,6 +33,10 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
 
     public WrittenNode Node { get; private set; } = null!;
 
+    public int MaxSegmentBytes { get; set; } = Segment.MaxBytes;
+
+    public int LargestUpload { get; private set; }
+
     public FaultyStore Store { get; }
 
     public SegmentCatalog Catalog { get; }
@@ -116,9 +120,10 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
         var receiver = new SegmentReceiver(Store, Catalog, Index, Retention, this);
         try
         {
-            _export ??= new NodeExport(Node.Name, Node.Path, await receiver.ReadPositionAsync(Node.Name, default));
+            _export ??= new NodeExport(Node.Name, Node.Path, await receiver.ReadPositionAsync(Node.Name, default)) { MaxSegmentBytes = MaxSegmentBytes };
             while (await _export.ReadNextAsync(new NodeIdentity($"uid-{_installations}", [Node.Vtep], [Node.PodCidr]), Clock.Now, default) is { } segment)
             {
+                LargestUpload = Math.Max(LargestUpload, segment.Bytes.Length);
                 await receiver.StoreAsync(segment, default);
                 if (SegmentMerger.IsDue(segment.Id))
                     await Merger.MergeAsync(Node.Name, segment.Id.From, default);
