@@ -37,9 +37,12 @@ internal static class KubectlPlugin
         if (isPage && page is null)
             throw UiCommand.TakeOver();
         // Files are on this machine, and --help needs no cluster.
-        if (isPage && args.Any(a => a is "--help" or "-h" || a.StartsWith("--journal", StringComparison.Ordinal)))
+        if (isPage && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, page);
-        if (await new AgentPods(kubectl).ChooseAsync(node) is not { } pod)
+        var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, page)));
+        if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
+            return exitCode;
+        if (await pods.ChooseAsync(node) is not { } pod)
             return ExitCode.Unreachable;
         if (isPage)
         {
@@ -48,14 +51,7 @@ internal static class KubectlPlugin
                 kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name], redirected: true, hasInput: true));
             return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], page);
         }
-        // The files are on this machine, and not in the agent's container.
-        byte[]? input = null;
-        foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
-        {
-            args = await feature.AddContextAsync(args, () => NamespaceAsync(kubectl));
-            if (await feature.TakeFilesAsync(args, () => NamespaceAsync(kubectl)) is { } taken)
-                (args, input) = taken;
-        }
+        (args, var input) = await call.PackAsync();
         string[] terminal = input is not null ? ["-i"] : Console.IsInputRedirected || Console.IsOutputRedirected ? [] : ["-it"];
         using var command = kubectl.Start(
             ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], redirected: false, hasInput: input is not null);
@@ -65,12 +61,14 @@ internal static class KubectlPlugin
         return command.ExitCode;
     }
 
-    /// <summary>The namespace of kubectl's context, which kubectl apply takes for objects that name none.</summary>
-    private static async Task<string> NamespaceAsync(Kubectl kubectl)
+    private static bool NeedsNoCluster(string[] args) =>
+        args is [] or ["version"] || args.Any(a => a is "--help" or "-h" or "--version" || a.StartsWith("--journal", StringComparison.Ordinal));
+
+    /// <returns>Null if the user has no rights at any gateway.</returns>
+    private static async Task<int?> RunWithoutExecAsync(PluginCommand call)
     {
-        using var config = kubectl.Start(["config", "view", "--minify", "-o", "jsonpath={..namespace}"], redirected: true);
-        var ns = (await config.StandardOutput.ReadToEndAsync()).Trim();
-        await config.WaitForExitAsync();
-        return config.ExitCode == 0 && ns.Length > 0 ? ns : "default";
+        if (NeedsNoCluster(call.Arguments))
+            return await call.RunLocallyAsync(call.Arguments);
+        return InstalledFeatures.Of<IAgentGateway>() is [var gateway] ? await gateway.RunAsync(call) : null;
     }
 }

@@ -4,7 +4,7 @@ namespace Fabric.CommandLine;
 
 /// <summary>Chooses the agent pod in which <c>kubectl fabric</c> runs a command.</summary>
 /// <remarks>The pod of a dead node stays Running, and also stays Ready for almost a minute. So the first pod that responds is used.</remarks>
-internal sealed class AgentPods(Kubectl kubectl)
+public sealed class AgentPods(Kubectl kubectl)
 {
     public const string Namespace = "fabric-system";
 
@@ -16,6 +16,19 @@ internal sealed class AgentPods(Kubectl kubectl)
 
     /// <summary>The delay before the next pod is also probed. A slow pod may still respond first.</summary>
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>Tells a user who has named no node which one answers.</summary>
+    public static string Chosen(string node) => $"fabric: {node} answers; kubectl fabric --node NAME … asks another node";
+
+    /// <summary>Whether the API server says that the user may not exec. If it does not answer, the next call of kubectl reports that.</summary>
+    public async Task<bool> IsExecForbiddenAsync()
+    {
+        // A credential plugin may need the terminal for a login.
+        using var check = kubectl.Start(["auth", "can-i", "create", "pods", "--subresource=exec", "-n", Namespace], redirected: true);
+        var answer = await check.StandardOutput.ReadToEndAsync();
+        await check.WaitForExitAsync();
+        return answer.StartsWith("no", StringComparison.Ordinal);
+    }
 
     /// <param name="node">Null for any node.</param>
     /// <returns>The pod's name; null if kubectl failed and printed the reason.</returns>
@@ -49,7 +62,7 @@ internal sealed class AgentPods(Kubectl kubectl)
             return pods[0].Name;
         }
         var chosen = await FirstToAnswerAsync(new Queue<Pod>(pods.Take(MaxProbes)));
-        await Console.Error.WriteLineAsync($"fabric: {chosen.Node} answers; kubectl fabric --node NAME … asks another node");
+        await Console.Error.WriteLineAsync(Chosen(chosen.Node));
         return chosen.Name;
     }
 

@@ -1,10 +1,12 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Amazon.Runtime;
 using Fabric.Actors;
 using Fabric.Archive;
 using Fabric.CommandLine;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Hosting;
 
@@ -29,11 +31,21 @@ internal sealed class ServerCommand
     private readonly Option<string> _tls = Text("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
     private readonly Option<string> _address = Text("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
     private readonly Option<string> _metrics = Text("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
+    private readonly Option<string> _kubernetes = Text("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose users may ask, by its RBAC", "off");
+    private readonly Option<string> _api = Text("--api-address", "[IP]:PORT", "Where the API server sends users' requests", $":{HistoryApi.Port}");
+    private readonly Option<string> _agent = Text("--agent", "IP", "The node whose agent is asked first for users", "127.0.0.1");
+    private readonly Option<string> _agentPort = Text("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
+    private readonly Option<string> _range = Text("--question-range", "TIME", "The longest time that a team's question may cover", "7d");
+    private readonly Option<string> _rate = Text("--questions-per-minute", "N", "How many questions each user of a team may ask", "60");
+    private readonly Option<string> _parallel = Text("--parallel-questions", "N", "How many of the teams' questions run at a time", "8");
 
     public async Task<int> RunAsync(string[] args)
     {
         var reindex = new Command("reindex", "Rebuilds the index of pods and addresses from the segments. The server may run meanwhile.");
-        var root = new RootCommand(Description) { _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics, reindex };
+        var root = new RootCommand(Description)
+        {
+            _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics, _kubernetes, _api, _agent, _agentPort, _range, _rate, _parallel, reindex,
+        };
         _storage.Recursive = _endpoint.Recursive = _region.Recursive = true;
         root.SetAction(ServeAsync);
         reindex.SetAction(ReindexAsync);
@@ -41,7 +53,7 @@ internal sealed class ServerCommand
         {
             return await root.Parse(args).InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
         }
-        catch (Exception e) when (e is CommandException or ArchiveException or IOException or SocketException)
+        catch (Exception e) when (e is CommandException or ArchiveException or IOException or SocketException or KubernetesException)
         {
             await Console.Error.WriteLineAsync($"fabric-history: {e.Message}");
             return (e as CommandException)?.ExitCode ?? ExitCode.Wrong;
@@ -62,6 +74,11 @@ internal sealed class ServerCommand
             : throw Invalid(parsed, option, "IP:PORT, [IPv6]:PORT or :PORT");
     }
 
+    private static int NumberIn(ParseResult parsed, Option<string> option) =>
+        ushort.TryParse(parsed.GetValue(option), CultureInfo.InvariantCulture, out var number) && number > 0
+            ? number
+            : throw Invalid(parsed, option, $"a number from 1 to {ushort.MaxValue}");
+
     /// <summary>The SDK's default would go on to the instance metadata service, and use the node's role.</summary>
     private static EnvironmentVariablesAWSCredentials ReadCredentials()
     {
@@ -81,12 +98,26 @@ internal sealed class ServerCommand
             throw Invalid(parsed, _retention, $"{Retention.AgeRule}, from an hour to ten years");
         if (!Retention.TryParseSize(parsed.GetRequiredValue(_size), out var size) || size < 1 << 20)
             throw Invalid(parsed, _size, $"{Retention.SizeRule}, and at least 1MiB");
-        var options = new ServerOptions(AddressIn(parsed, _address), AddressIn(parsed, _metrics), parsed.GetRequiredValue(_tls), new Retention(age, size));
+        var options = new ServerOptions(
+            AddressIn(parsed, _address), AddressIn(parsed, _metrics), parsed.GetRequiredValue(_tls), new Retention(age, size), UsersIn(parsed));
         using var store = OpenStore(parsed);
         await using var server = ServerHost.Build(options, store, TimeProvider.System);
         await server.StartAsync(cancellationToken);
         Console.WriteLine($"fabric-history {ThisVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
         await server.WaitForShutdownAsync(cancellationToken);
+    }
+
+    private UserOptions? UsersIn(ParseResult parsed)
+    {
+        var cluster = parsed.GetRequiredValue(_kubernetes);
+        if (cluster is "off" or "")
+            return null;
+        if (!Retention.TryParseAge(parsed.GetRequiredValue(_range), out var range) || range < TimeSpan.FromHours(1) || range > TimeSpan.FromDays(3650))
+            throw Invalid(parsed, _range, $"{Retention.AgeRule}, from an hour to ten years");
+        var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw Invalid(parsed, _agent, "an IP address");
+        return new UserOptions(new KubernetesPlace(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), AddressIn(parsed, _api),
+            new IPEndPoint(agent, NumberIn(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
+            new QuestionLimits(range, NumberIn(parsed, _rate), NumberIn(parsed, _parallel)));
     }
 
     private async Task ReindexAsync(ParseResult parsed, CancellationToken cancellationToken)

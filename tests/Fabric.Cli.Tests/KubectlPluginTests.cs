@@ -58,7 +58,7 @@ public sealed class KubectlPluginTests : IDisposable
     {
         var run = await RunAsync("x7 node-b True\n", arguments.Split(' '));
 
-        Assert.StartsWith("--context=prod --kubeconfig=/k get pods", run.Asked, StringComparison.Ordinal);
+        Assert.Matches("^--context=prod --kubeconfig=/k auth can-i .*\n--context=prod --kubeconfig=/k get pods", run.Asked);
         Assert.EndsWith("\n--context=prod --kubeconfig=/k exec -n fabric-system x7 -c fabric-node -- fabric ports\n", run.Asked, StringComparison.Ordinal);
     }
 

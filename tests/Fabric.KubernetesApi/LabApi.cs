@@ -44,6 +44,9 @@ public sealed class LabApi : IDisposable
     /// <summary>Whether it is kube-apiserver.</summary>
     public bool IsReal => _real is not null;
 
+    /// <summary>Null unless it is kube-apiserver.</summary>
+    public LabKubernetes? Real => _real;
+
     /// <summary>Starts it with Fabric's kinds and namespace.</summary>
     /// <param name="alsoAt">An address at which a <see cref="LabRelay"/> leads to it.</param>
     /// <param name="definitions">The folder of the kinds' definitions.</param>

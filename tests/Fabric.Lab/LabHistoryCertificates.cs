@@ -19,7 +19,10 @@ public sealed record LabHistoryCertificates(string Server, string Agent)
         {
             var own = Directory.CreateDirectory(Path.Combine(folder, name)).FullName;
             using var ownKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            using var certificate = new CertificateRequest($"CN={name}", ownKey, HashAlgorithmName.SHA256).Create(authority, from, to, [(byte)name.Length]);
+            var names = new SubjectAlternativeNameBuilder();
+            Array.ForEach([name, $"{name}.fabric-system.svc"], names.AddDnsName);
+            using var certificate = new CertificateRequest($"CN={name}", ownKey, HashAlgorithmName.SHA256) { CertificateExtensions = { names.Build() } }
+                .Create(authority, from, to, [(byte)name.Length]);
             File.WriteAllText(Path.Combine(own, "ca.crt"), authority.ExportCertificatePem());
             File.WriteAllText(Path.Combine(own, "tls.crt"), certificate.ExportCertificatePem());
             File.WriteAllText(Path.Combine(own, "tls.key"), ownKey.ExportPkcs8PrivateKeyPem());

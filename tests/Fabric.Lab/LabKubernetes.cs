@@ -33,6 +33,7 @@ public sealed partial class LabKubernetes : IDisposable
         _authority = new LabAuthority(Folder);
         string[] addresses = ["127.0.0.1", ServiceAddress, .. alsoAt is null ? Array.Empty<string>() : [alsoAt]];
         _authority.Issue("server", null, [.. addresses.Select(IPAddress.Parse)]);
+        new LabAuthority(Directory.CreateDirectory(FrontProxyFolder).FullName).Issue("front-proxy-client");
         File.WriteAllText(Path.Combine(Folder, "tokens.csv"), $"{AdminToken},root,1,system:masters\n{NobodyToken},nobody,2\n");
         using var key = RSA.Create(2048);
         File.WriteAllText(ServiceAccountKey, key.ExportPkcs8PrivateKeyPem());
@@ -88,6 +89,8 @@ public sealed partial class LabKubernetes : IDisposable
     public string EtcdUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{_etcdPort}");
 
     private string Local => _isRemote ? Url : string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{Port}");
+
+    private string FrontProxyFolder => Path.Combine(Folder, "front-proxy");
 
     private string EtcdData => Path.Combine(Folder, "etcd-data");
 
@@ -241,6 +244,10 @@ public sealed partial class LabKubernetes : IDisposable
         $"--client-ca-file={CaFile}", $"--token-auth-file={Path.Combine(Folder, "tokens.csv")}", $"--service-cluster-ip-range={_serviceCidrs}",
         "--service-account-issuer=https://kubernetes.default.svc", $"--service-account-key-file={ServiceAccountKey}",
         $"--service-account-signing-key-file={ServiceAccountKey}",
+        // The aggregation layer, as kubeadm sets it up.
+        $"--requestheader-client-ca-file={FrontProxyFolder}/ca.pem", "--requestheader-allowed-names=front-proxy-client",
+        "--requestheader-username-headers=X-Remote-User", "--requestheader-group-headers=X-Remote-Group", "--requestheader-extra-headers-prefix=X-Remote-Extra-",
+        $"--proxy-client-cert-file={FrontProxyFolder}/front-proxy-client.pem", $"--proxy-client-key-file={FrontProxyFolder}/front-proxy-client.key",
         // Without controllers no namespace has a service account, and no kubelet is there to be kept in bounds.
         .. _hasControllers
             ? ["--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", .. ForKubelets()]

@@ -7,6 +7,9 @@
 {{- $options := dict "install-cni-bin" "/opt/cni/bin" "install-cni-conf" "/etc/cni/net.d" "sysctl-dir" "/host/proc/sys" }}
 {{- if (.Values.history).enabled }}
   {{- $_ := set $options "history-server" "service:fabric-system/fabric-history" }}
+  {{- if (.Values.history.questions).enabled }}
+    {{- $_ := set $options "history-query-address" (printf ":%d" (int .Values.history.questions.agentPort)) }}
+  {{- end }}
 {{- end }}
 {{- range $name, $value := .Values.options }}
   {{- if kindIs "bool" $value }}

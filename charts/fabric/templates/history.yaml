@@ -1,6 +1,6 @@
 {{- if (.Values.history).enabled }}
 {{- with .Values.history }}
-{{- if not (and .s3 .volume .retention) }}
+{{- if not (and .s3 .volume .retention .questions) }}
   {{- fail "the defaults of history are missing, because --reuse-values has kept an earlier chart's: use --reset-then-reuse-values" }}
 {{- end }}
 {{- if $.Values.uninstall.enabled }}
@@ -29,7 +29,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: fabric-history}
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: fabric-history
+      automountServiceAccountToken: {{ .questions.enabled }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson $.Values.imagePullSecrets }}
       nodeSelector: {{ toJson .nodeSelector }}
@@ -50,6 +51,14 @@ spec:
           args:
             - --retention={{ .retention }}
             - --size={{ .size }}
+            {{- if .questions.enabled }}
+            - --kubernetes=in-cluster
+            - --agent=$(HOST_IP)
+            - --agent-port={{ .questions.agentPort }}
+            - --question-range={{ .questions.range }}
+            - --questions-per-minute={{ .questions.perMinute }}
+            - --parallel-questions={{ .questions.parallel }}
+            {{- end }}
             {{- if .s3.url }}
             - {{ printf "--storage=%s" .s3.url | quote }}
             - {{ printf "--s3-region=%s" .s3.region | quote }}
@@ -59,13 +68,15 @@ spec:
           envFrom:
             - secretRef: {name: {{ quote .s3.secretName }}}
             {{- end }}
-          {{- if .s3.caConfigMap }}
           env:
+            - {name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            {{- if .s3.caConfigMap }}
             - {name: SSL_CERT_FILE, value: /etc/fabric-s3/ca.crt}
-          {{- end }}
+            {{- end }}
           ports:
             - {name: agents, containerPort: 9445, protocol: TCP}
             - {name: metrics, containerPort: 9446, protocol: TCP}
+            - {name: api, containerPort: 9447, protocol: TCP}
           readinessProbe:
             httpGet: {port: metrics, path: /healthz}
             periodSeconds: 5
@@ -107,6 +118,13 @@ spec:
   selector: {app.kubernetes.io/name: fabric-history}
   ports:
     - {name: agents, port: 9445, protocol: TCP}
+    - {name: api, port: 9447, protocol: TCP}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: fabric-history
+  namespace: fabric-system
 {{- if not .s3.url }}
 ---
 apiVersion: v1
@@ -132,7 +150,7 @@ spec:
 {{- if not (and $stored.server $stored.agent) }}
   {{- $ca := genCA "Fabric history" 3650 }}
   {{- range $role, $name := dict "server" "fabric-history" "agent" "fabric-node" }}
-    {{- $own := genSignedCert $name nil (list $name) 3650 $ca }}
+    {{- $own := genSignedCert $name nil (list $name (printf "%s.fabric-system.svc" $name)) 3650 $ca }}
     {{- $_ := set $stored $role (dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key)) }}
   {{- end }}
 {{- end }}

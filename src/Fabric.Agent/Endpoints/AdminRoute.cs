@@ -9,6 +9,13 @@ public interface IAdminRoutes
     IEnumerable<AdminRoute> Routes { get; }
 }
 
+/// <summary>Serves the admin routes that change nothing to clients outside the node.</summary>
+public interface IReadOnlyListener
+{
+    /// <summary>Called once, when the routes exist.</summary>
+    void Serve(RequestDelegate handler);
+}
+
 /// <summary>A path of the admin socket. Other agents may request every GET route.</summary>
 /// <param name="Handle">Runs off the event loop, and throws an <see cref="AdminException"/> to refuse the request.</param>
 /// <param name="Parameters">The query parameters that the route accepts.</param>
@@ -19,6 +26,9 @@ public sealed record AdminRoute(string Path, Func<AdminRequest, Task> Handle, pa
     public string Method { get; init; } = HttpMethods.Get;
 
     public string ContentType { get; init; } = "application/json";
+
+    /// <summary>Whether it changes nothing, although its method is not GET.</summary>
+    public bool IsDryRun { get; init; }
 
     /// <summary>Whether the handler rejects unknown parameters itself.</summary>
     public bool ChecksParameters { get; init; }

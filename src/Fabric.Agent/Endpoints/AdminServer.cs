@@ -36,6 +36,16 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         // Don't dispose _stopping: a request that outlives the shutdown timeout still uses its token.
     }
 
+    /// <summary>Answers as the admin socket does, but refuses operations and the agents' subscriptions.</summary>
+    public Task HandleReadOnlyAsync(HttpContext context)
+    {
+        var (path, isGet) = (context.Request.Path.Value ?? "", HttpMethods.IsGet(context.Request.Method));
+        var routes = Routes[isGet ? RemoteQuestions.Parse(path)?.Path ?? path : path];
+        return routes.All(route => isGet ? !route.IsLasting : route.IsDryRun)
+            ? HandleAsync(context)
+            : RefuseAsync(context, new AdminException(403, "your access is read-only: this needs the right to exec into an agent's pod"));
+    }
+
     private async Task HandleAsync(HttpContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, _stopping.Token);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using Fabric.Linux;
 using Fabric.Linux.Unix;
@@ -57,6 +58,16 @@ public sealed class HttpSocket : IAsyncDisposable
     /// <exception cref="HttpSocketException">The address is in use or not local.</exception>
     public static Task<HttpSocket> ListenAsync(IPEndPoint address, RequestDelegate handler, CancellationToken cancellationToken) =>
         StartAsync(address.ToString(), o => o.Listen(address, Http1), new SocketTransportOptions(), handler, cancellationToken);
+
+    /// <summary>The same with TLS.</summary>
+    /// <param name="tls">Called for each connection. If it throws, the connection is closed.</param>
+    public static Task<HttpSocket> ListenAsync(
+        IPEndPoint address, Func<SslServerAuthenticationOptions> tls, RequestDelegate handler, CancellationToken cancellationToken) =>
+        StartAsync(address.ToString(), o => o.Listen(address, listen =>
+        {
+            Http1(listen);
+            listen.Use(next => connection => TlsPipe.ServeAsync(connection, tls(), next));
+        }), new SocketTransportOptions(), handler, cancellationToken);
 
     public async ValueTask DisposeAsync()
     {

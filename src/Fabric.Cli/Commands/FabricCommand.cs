@@ -24,6 +24,8 @@ internal static class FabricCommand
     {
         try
         {
+            if (TeamScope.FromEnvironment() is { } team)
+                return await TeamCommand.RunAsync(args, team);
             if (Kubectl.From(args) is (var kubectl, var others) && UsesKubectl(others))
                 return await InvokeAsync(others, page, kubectl);
             return KubectlPlugin.IsCalled() ? await KubectlPlugin.RunAsync(args, page) : await InvokeAsync(args, page);
@@ -59,9 +61,11 @@ internal static class FabricCommand
         args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is { } name
         && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));
 
-    public static async Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl? kubectl = null)
+    public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl? kubectl = null) =>
+        InvokeAsync(Root(page, kubectl).Parse(args));
+
+    public static async Task<int> InvokeAsync(ParseResult parsed)
     {
-        var parsed = Root(page, kubectl).Parse(args);
         // With --help, the rest of the command line need not be complete.
         if (parsed.Errors.Count > 0 && parsed.Action is not HelpWithExamples)
         {
@@ -82,10 +86,11 @@ internal static class FabricCommand
         }
     }
 
-    internal static RootCommand Root(Func<UiRequest, CancellationToken, Task<int>>? page = null, Kubectl? kubectl = null)
+    internal static RootCommand Root(Func<UiRequest, CancellationToken, Task<int>>? page = null, Kubectl? kubectl = null) =>
+        Tree(new CommonOptions(), page, kubectl ?? new Kubectl([])).Root;
+
+    internal static CommandTree Tree(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl kubectl)
     {
-        kubectl ??= new Kubectl([]);
-        var common = new CommonOptions();
         var root = new RootCommand(
             """
             Shows the state and the history of a Fabric node, removes nodes from the cluster, and creates virtual networks.
@@ -146,7 +151,7 @@ internal static class FabricCommand
         tree.Add(CommandGroup.Other, version, "fabric version");
         var help = root.Options.OfType<HelpOption>().Single();
         help.Action = new HelpWithExamples((HelpAction)help.Action!, tree);
-        return root;
+        return tree;
     }
 
     private static Command Answer<T>(CommonOptions common, string name, string promise, string path,

@@ -28,7 +28,7 @@ internal sealed class VerifyCommand(CommonOptions common)
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (FetchedJournals.AreIn(parsed))
+            if (FetchedJournals.AreIn(parsed) || HistoryOptions.IsAgentRemote(parsed))
             {
                 DemandNoPlace(parsed);
                 return await NodeQuery.AskAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,

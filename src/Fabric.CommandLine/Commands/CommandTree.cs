@@ -25,6 +25,7 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
 {
     private readonly Dictionary<Command, string[]> _examples = [];
     private readonly Dictionary<Command, CommandGroup> _groups = [];
+    private readonly Dictionary<Command, string[]> _teamOptions = [];
 
     public RootCommand Root => root;
 
@@ -42,6 +43,16 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
 
     /// <summary>Sets the lines that the help of a command or subcommand ends with.</summary>
     public void SetExamples(Command command, string[] examples) => _examples[command] = examples;
+
+    /// <summary>The commands that teams may run, each with the names of its permitted options.</summary>
+    public IReadOnlyDictionary<Command, string[]> TeamOptions => _teamOptions;
+
+    /// <summary>Declares that a command respects <see cref="CommonOptions.Team"/> with these options. Teams can use no others.</summary>
+    public Command AllowTeams(Command command, params string[] options)
+    {
+        _teamOptions[command] = [common.Output.Name, common.Verbose.Name, .. options];
+        return command;
+    }
 
     internal string[] ExamplesOf(Command command) => _examples.GetValueOrDefault(command, []);
 

@@ -47,6 +47,9 @@ public sealed class CommonOptions
         Recursive = true,
     };
 
+    /// <summary>Null if the answer may show the whole cluster.</summary>
+    public TeamScope? Team { get; init; }
+
     public CommonOptions() => Output.AcceptOnlyFromAmong("table", "json");
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(Output) == "json";

@@ -69,6 +69,12 @@ public sealed class HistoryOptions
         var nodes = new HashSet<NodeName?>();
         foreach (var subject in about)
             nodes.Add(await subject.FindNodeAsync(agent, cancellationToken));
+        if (agent.IsRemote)
+        {
+            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+            return await FetchedJournals.FetchAsync(agent, [.. nodes.DefaultIfEmpty().Select(node => node ?? status.Node)], range, cancellationToken);
+        }
+
         var others = nodes.OfType<NodeName>().ToArray();
         var local = ofAgent ?? DefaultJournal;
         // For a past moment, the archive may have more than this node's own journal.
@@ -87,12 +93,21 @@ public sealed class HistoryOptions
             ? path
             : throw new CommandException(ExitCode.Usage, "this command reads one node's journal: name one --journal or --node");
 
+    /// <inheritdoc cref="AgentClient.IsRemote"/>
+    public static bool IsAgentRemote(ParseResult parsed)
+    {
+        using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
+        return agent.IsRemote;
+    }
+
     /// <summary>For commands that must run on the journal's node, because they need its switch or write access.</summary>
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
     public static void DemandThisNode(ParseResult parsed)
     {
         if (FetchedJournals.AreIn(parsed))
             throw new CommandException(ExitCode.Usage, "this command works on its own node only: run it there, without --node and --all-nodes");
+        if (IsAgentRemote(parsed))
+            throw new CommandException(ExitCode.Usage, "this command must run on the node, which needs the right to exec into an agent's pod");
     }
 
     /// <summary>The journals from the command line, else from the environment variable; null if there are none.</summary>
@@ -107,7 +122,7 @@ public sealed class HistoryOptions
         {
             using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
             var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
-            return File.Exists(status.Journal.Path) ? status.Journal.Path : null;
+            return !agent.IsRemote && File.Exists(status.Journal.Path) ? status.Journal.Path : null;
         }
         catch (CommandException)
         {

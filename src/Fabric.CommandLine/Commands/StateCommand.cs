@@ -18,6 +18,11 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 {
     private readonly HistoryOptions _history = new();
 
+    private readonly Option<string?> _namespace = new("--namespace", "-n")
+    {
+        Description = "Show this namespace on all nodes, as its team sees it", HelpName = "NAME",
+    };
+
     /// <summary>The prefix of lines that are not part of the table.</summary>
     public string Remark { get; init; } = "";
 
@@ -27,10 +32,13 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     /// <summary>Selects the requested part of the answer; null selects all of it.</summary>
     public Func<ParseResult, T, T>? Select { get; init; }
 
+    /// <summary>Null if the command has no option for a namespace.</summary>
+    public NamespaceView<T>? OfNamespace { get; init; }
+
     public Command Make(string name, string promise, params Option[] options)
     {
         var command = new Command(name, promise) { _history.At, _history.Journals };
-        foreach (var option in options)
+        foreach (var option in OfNamespace is null ? options : [.. options, _namespace])
             command.Add(option);
         command.SetAction(RunAsync);
         return command;
@@ -38,8 +46,14 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 
     public bool IsOfThePast(ParseResult parsed) => _history.AreIn(parsed);
 
+    /// <summary>Null if the question is about whole nodes.</summary>
+    public TeamScope? TeamIn(ParseResult parsed) =>
+        common.Team ?? (parsed.GetValue(_namespace) is { } ns ? new TeamScope(ns, DateTimeOffset.MinValue, TimeSpan.Zero) : null);
+
     public async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
+        if (TeamIn(parsed) is { } team)
+            return await ShowNamespaceAsync(team, OfNamespace!, parsed, cancellationToken);
         if (!IsOfThePast(parsed))
         {
             return await NodeQuery.AskAsync(common, parsed, path + Query(parsed), json(),
@@ -54,8 +68,12 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 
     public async Task ShowAsync(T answer, ParseResult parsed)
     {
-        answer = Select is null ? answer : Select(parsed, answer);
         await using var output = AnswerStream.Buffered();
+        Write(Select is null ? answer : Select(parsed, answer), parsed, output);
+    }
+
+    private void Write(T answer, ParseResult parsed, TextWriter output)
+    {
         if (common.IsJson(parsed))
         {
             output.Write($"{JsonSerializer.Serialize(answer, json())}\n");
@@ -67,5 +85,30 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
             foreach (var line in AsOfLines.Of(asOf, DateTimeOffset.UtcNow))
                 output.Write($"{Remark}{line}\n");
         }
+    }
+
+    private async Task<int> ShowNamespaceAsync(TeamScope team, NamespaceView<T> view, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
+        if (at?.Ordering is not null || parsed.GetValue(_history.Journals) is [_, ..])
+            throw new CommandException(ExitCode.Usage, "a namespace is read from all nodes: give --at a time, and leave out --journal");
+        using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
+        var state = new NamespaceState<T>(agent, path, json(), answers => past(answers, parsed, cancellationToken));
+        NodeName? only = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
+        var nodes = await state.ReadAsync(team.Namespace, only, at?.Time is { } time ? team.StartOf(time, time) : null, cancellationToken);
+        var shown = nodes.Select(node => (node.Node, Answer: view.Build(node.Answer, team)))
+            .Select(node => (node.Node, Answer: Select is null ? node.Answer : Select(parsed, node.Answer))).Where(node => !view.IsEmpty(node.Answer)).ToList();
+
+        await using var output = AnswerStream.Buffered();
+        foreach (var (index, (node, answer)) in shown.Index())
+        {
+            if (!common.IsJson(parsed))
+                output.Write($"{(index > 0 ? "\n" : "")}{node}:\n");
+            Write(answer, parsed, output);
+        }
+
+        if (shown.Count == 0 && !common.IsJson(parsed))
+            output.Write($"{view.Nothing} in namespace {team.Namespace}\n");
+        return state.IsIncomplete ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

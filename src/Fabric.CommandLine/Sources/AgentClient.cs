@@ -1,7 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Messages;
 
@@ -10,17 +12,21 @@ namespace Fabric.CommandLine.Sources;
 /// <summary>A client for the agent's admin socket.</summary>
 public sealed class AgentClient : IDisposable
 {
+    private const string PrefixSeparator = ":/";
+
     // Longer than the agent's own deadline for its event loop, so that the agent's explanation arrives.
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
 
-    private readonly string _socketPath;
+    private readonly string _socketPath, _prefix;
     private readonly NodeName? _node;
     private readonly HttpClient _http;
 
+    /// <param name="socketPath">An agent's socket, or an address from <see cref="AddressBehind"/>.</param>
     /// <param name="node">Another node to query through this agent; null queries the agent itself.</param>
     public AgentClient(string socketPath, NodeName? node = null)
     {
-        (_socketPath, _node) = (socketPath, node);
+        var parts = socketPath.Split(PrefixSeparator, 2);
+        (_socketPath, _prefix, _node) = (parts[0], parts is [_, var prefix] ? $"/{prefix}" : "", node);
         _http = new HttpClient(new SocketsHttpHandler
         {
             ConnectCallback = ConnectAsync,
@@ -34,6 +40,12 @@ public sealed class AgentClient : IDisposable
             Timeout = Timeout.InfiniteTimeSpan,
         };
     }
+
+    /// <summary>Whether the agent is behind a proxy, so that this machine's files are not its own.</summary>
+    public bool IsRemote => _prefix.Length > 0;
+
+    /// <summary>The address of an agent whose routes a proxy serves below a path.</summary>
+    public static string AddressBehind(string proxySocket, string path) => proxySocket + PrefixSeparator + path.TrimStart('/');
 
     /// <summary>The path at which the agent proxies a request to another node.</summary>
     public static string On(NodeName node, string path) => AdminPaths.Nodes + Uri.EscapeDataString(node.Value) + path["/v1".Length..];
@@ -93,7 +105,7 @@ public sealed class AgentClient : IDisposable
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(ExitCode.Unreachable,
-                $"the agent at {_socketPath} did not answer within {(within ?? Deadline).TotalSeconds:0} s");
+                $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {(within ?? Deadline).TotalSeconds:0} s");
         }
         catch (HttpIOException e)
         {
@@ -118,11 +130,12 @@ public sealed class AgentClient : IDisposable
     }
 
     /// <summary>The lines of a streamed response.</summary>
+    /// <param name="body">Null for a GET, otherwise it is a POST.</param>
     /// <exception cref="CommandException">The agent did not respond, returned an error, or sent a truncated response.</exception>
     public async IAsyncEnumerable<string> GetLinesAsync(
-        string path, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string path, [EnumeratorCancellation] CancellationToken cancellationToken, HttpContent? body = null)
     {
-        using var response = await SendAsync(HttpMethod.Get, path, cancellationToken);
+        using var response = await SendAsync(body is null ? HttpMethod.Get : HttpMethod.Post, path, cancellationToken, body);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
         while (await LineAsync(reader, cancellationToken) is { } line)
             yield return line;
@@ -150,7 +163,7 @@ public sealed class AgentClient : IDisposable
                 ? On(other, path)
                 : throw new CommandException(ExitCode.Usage, $"--node {other}: another node can only be asked; run this command on {other}");
         }
-        using var request = new HttpRequestMessage(method, path) { Content = content };
+        using var request = new HttpRequestMessage(method, _prefix + path) { Content = content };
         HttpResponseMessage response;
         try
         {
@@ -160,7 +173,7 @@ public sealed class AgentClient : IDisposable
         {
             throw Unreachable(e);
         }
-        if (response.StatusCode == HttpStatusCode.OK)
+        if (response.IsSuccessStatusCode)
             return response;
         using (response)
             throw Refused(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
@@ -201,7 +214,7 @@ public sealed class AgentClient : IDisposable
         Without the agent its journal can still be read: fabric events --journal PATH
         """;
 
-    private static CommandException Refused(HttpStatusCode status, byte[] body)
+    private CommandException Refused(HttpStatusCode status, byte[] body)
     {
         var code = status == HttpStatusCode.BadRequest ? ExitCode.Usage : ExitCode.Wrong;
         try
@@ -213,7 +226,22 @@ public sealed class AgentClient : IDisposable
         {
             // The body is not in the agent's error format, so only the status is known.
         }
+        if (IsRemote)
+            return new CommandException(ExitCode.Unreachable, $"the API server answered with HTTP status {(int)status}: {ReasonIn(body)}");
         return new CommandException(code, $"the agent answered with HTTP status {(int)status}") { IsNotFound = status == HttpStatusCode.NotFound };
+    }
+
+    /// <summary>The API server sends a Status object or plain text.</summary>
+    private static string ReasonIn(byte[] body)
+    {
+        try
+        {
+            return $"{(JsonNode.Parse(body) as JsonObject)?["message"]}";
+        }
+        catch (JsonException)
+        {
+            return Encoding.UTF8.GetString(body).Trim();
+        }
     }
 
     private static CommandException EndedEarly(HttpIOException e) =>

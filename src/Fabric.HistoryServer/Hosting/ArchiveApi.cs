@@ -21,7 +21,26 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     /// <summary>While the storage fails, every agent's upload does.</summary>
     private readonly FixedWindowRateLimiter _warnings = new(new FixedWindowRateLimiterOptions { PermitLimit = 5, Window = TimeSpan.FromMinutes(1) });
 
-    public async Task HandleAsync(HttpContext context)
+    private volatile IpAddress[] _lastUploaders = [];
+
+    /// <summary>The underlay addresses of the last few nodes that have uploaded, the newest first.</summary>
+    public IEnumerable<IpAddress> LastUploaders => _lastUploaders;
+
+    /// <summary>Answers in the format of the agents' errors, or aborts a response that has begun.</summary>
+    public static Task RefuseAsync(HttpContext context, ArchiveException refusal)
+    {
+        if (context.Response.HasStarted)
+        {
+            context.Abort();
+            return Task.CompletedTask;
+        }
+
+        context.Response.StatusCode = (int)refusal.Status;
+        return context.Response.WriteAsJsonAsync(new AdminError(refusal.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
+    }
+
+    /// <param name="hidesErrors">Whether a team will read an error of the storage, which may name any namespace's keys.</param>
+    public async Task HandleAsync(HttpContext context, bool hidesErrors = false)
     {
         var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));
         try
@@ -36,10 +55,9 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         }
         catch (ArchiveException e)
         {
-            context.Response.StatusCode = (int)e.Status;
             if (e.Status >= HttpStatusCode.InternalServerError && _warnings.AttemptAcquire().IsAcquired)
                 RequestFailed(e.Message);
-            await context.Response.WriteAsJsonAsync(new AdminError(e.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
+            await RefuseAsync(context, hidesErrors ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
         }
         metrics.Answered(isUpload, context.Response.StatusCode);
     }
@@ -89,6 +107,8 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             var bytes = new byte[request.ContentLength!.Value];
             await request.Body.ReadExactlyAsync(bytes, cancellationToken);
             var segment = Segment.Parse(bytes);
+            var node = segment.Header.Identity;
+            _lastUploaders = [.. node.Addresses.Where(own => !node.PodCidrs.Any(cidr => cidr.Contains(own))).Take(1).Union(_lastUploaders).Take(3)];
             await receiver.StoreAsync(segment, cancellationToken);
             maintenance.Stored(segment.Id);
         }

@@ -1,9 +1,12 @@
 using System.Net;
+using System.Net.Security;
 using Fabric.Actors;
 using Fabric.Archive;
+using Fabric.Kubernetes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,7 +15,8 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.HistoryServer;
 
 /// <param name="MetricsAddress">Serves metrics and the health check, without TLS.</param>
-internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention);
+/// <param name="Users">Null if it serves only agents.</param>
+internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention, UserOptions? Users = null);
 
 /// <summary>Puts the server together.</summary>
 internal static class ServerHost
@@ -23,30 +27,59 @@ internal static class ServerHost
     /// <exception cref="IOException">The certificates can't be read.</exception>
     public static WebApplication Build(ServerOptions options, IObjectStore store, TimeProvider time)
     {
-        ArchiveTls.ForServer(options.TlsFolder);
+        ArchiveTls.Load(options.TlsFolder);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Microsoft.Extensions.Hosting", LogLevel.Critical)
             .AddSimpleConsole(console => (console.SingleLine, console.UseUtcTimestamp, console.TimestampFormat) = (true, true, "yyyy-MM-ddTHH:mm:ssZ "));
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => Listen(kestrel, options));
-        builder.Services.AddSingleton(store).AddSingleton(time).AddSingleton(options.Retention).AddSingleton<SegmentCatalog>().AddSingleton<NodeIndex>()
+        builder.Services.AddSingleton(store).AddSingleton(time).AddSingleton(options).AddSingleton(options.Retention)
+            .AddSingleton<SegmentCatalog>().AddSingleton<NodeIndex>()
             .AddSingleton<ArchiveRetention>().AddSingleton<SegmentReceiver>().AddSingleton<SegmentMerger>().AddSingleton<ServerMetrics>()
             .AddSingleton<ArchiveApi>().AddSingleton<Maintenance>().AddHostedService(s => s.GetRequiredService<Maintenance>());
+        if (options.Users is { } users)
+            AddUsers(builder.Services, users, time);
+
         var app = builder.Build();
-        var (api, metrics) = (app.Services.GetRequiredService<ArchiveApi>(), app.Services.GetRequiredService<ServerMetrics>());
-        // The handshake has verified the certificate, and the other port has none.
-        app.Run(context => context.Connection.ClientCertificate is null ? ServeMonitoringAsync(context, metrics) : api.HandleAsync(context));
+        app.Run(context => context.Features.GetRequiredFeature<RequestDelegate>()(context));
         return app;
     }
+
+    private static void AddUsers(IServiceCollection services, UserOptions users, TimeProvider time) => services
+        .AddSingleton(users).AddSingleton(users.Limits).AddSingleton<IKubernetesApi>(_ => KubernetesApi.Open(users.Kubernetes, time))
+        .AddSingleton<UserAuthorizer>().AddSingleton<UserQuotas>().AddSingleton<AgentProxy>().AddSingleton<QuestionRunner>().AddSingleton<AuditLog>()
+        .AddSingleton<UserApi>().AddSingleton<ApiRegistration>().AddHostedService(s => s.GetRequiredService<ApiRegistration>());
 
     private static void Listen(KestrelServerOptions kestrel, ServerOptions options)
     {
         (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize, kestrel.Limits.KeepAliveTimeout) = (false, Segment.MaxBytes, s_keepAlive);
-        kestrel.ConfigureEndpointDefaults(listen => listen.Protocols = HttpProtocols.Http1);
-        // Each connection reads the certificates again, because they may have been renewed.
-        kestrel.Listen(options.Address,
-            listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => new(ArchiveTls.ForServer(options.TlsFolder)) }));
-        kestrel.Listen(options.MetricsAddress);
+        // The API server sends a header for each of a user's groups.
+        (kestrel.Limits.MaxRequestHeaderCount, kestrel.Limits.MaxRequestHeadersTotalSize) = (5000, 512 << 10);
+        var services = kestrel.ApplicationServices;
+        var (archive, metrics) = (services.GetRequiredService<ArchiveApi>(), services.GetRequiredService<ServerMetrics>());
+        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context), () => ArchiveTls.ForListener(options.TlsFolder, ArchiveTls.AgentName)));
+        kestrel.Listen(options.MetricsAddress, Serve(context => ServeMonitoringAsync(context, metrics), null));
+        if (options.Users is null)
+            return;
+
+        var (users, registration) = (services.GetRequiredService<UserApi>(), services.GetRequiredService<ApiRegistration>());
+        kestrel.Listen(options.Users.Address, Serve(users.HandleAsync,
+            () => registration.FrontProxy?.TlsOptions(options.TlsFolder) ?? throw new IOException("the API server's authority is not known yet")));
+        kestrel.ListenUnixSocket(services.GetRequiredService<QuestionRunner>().Socket, Serve(users.HandleCommandAsync, null));
     }
+
+    /// <summary>Ties a handler to a listener, whose handshake has then authenticated each of the handler's requests.</summary>
+    /// <param name="tls">Called for each connection, because the certificates may have been renewed. Null for plain HTTP.</param>
+    private static Action<ListenOptions> Serve(RequestDelegate handler, Func<SslServerAuthenticationOptions>? tls) => listen =>
+    {
+        listen.Protocols = HttpProtocols.Http1;
+        if (tls is not null)
+            listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => new(tls()) });
+        listen.Use(next => connection =>
+        {
+            connection.Features.Set(handler);
+            return next(connection);
+        });
+    };
 
     private static Task ServeMonitoringAsync(HttpContext context, ServerMetrics metrics)
     {

@@ -6,13 +6,17 @@ namespace Fabric.HistoryServer;
 internal sealed class ServerMetrics
 {
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();
-    private readonly Counter _requests, _failures;
+    private readonly Counter _requests, _failures, _questions, _refusals;
+    private readonly Gauge _available;
 
     public ServerMetrics(ArchiveRetention retention, TimeProvider time)
     {
         var factory = Metrics.WithCustomRegistry(_registry);
         _requests = factory.CreateCounter("fabric_history_server_requests_total", "Requests by method and HTTP status.", "method", "code");
         _failures = factory.CreateCounter("fabric_history_server_maintenance_failures_total", "Failed merges and rounds of retention.", "task");
+        _questions = factory.CreateCounter("fabric_history_server_questions_total", "Teams' questions, and cluster viewers' requests.", "scope");
+        _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Those that were refused or cut short, by HTTP status.", "code");
+        _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can ask through the API server.");
         var size = factory.CreateGauge("fabric_history_server_stored_bytes", "The size of all segments.");
         var age = factory.CreateGauge("fabric_history_server_retained_seconds", "The age of the oldest hour.");
         _registry.AddBeforeCollectCallback(() =>
@@ -23,6 +27,12 @@ internal sealed class ServerMetrics
     }
 
     public void Answered(bool isUpload, int status) => _requests.WithLabels(isUpload ? "PUT" : "GET", $"{status}").Inc();
+
+    public void UserAsked(bool isTeam) => _questions.WithLabels(isTeam ? "namespace" : "cluster").Inc();
+
+    public void UserRefused(int status) => _refusals.WithLabels($"{status}").Inc();
+
+    public void SetApiAvailable(bool isAvailable) => _available.Set(isAvailable ? 1 : 0);
 
     public void MaintenanceFailed(string job) => _failures.WithLabels(job).Inc();
 

@@ -44,10 +44,20 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
 
     public async Task<NodeList> ListNodesAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
-        var names = new SortedSet<string>(StringComparer.Ordinal);
+        var nodes = new SortedDictionary<NodeName, NodeHours>();
         foreach (var hours in (await HoursAsync(since, until, cancellationToken)).Chunk(Parallelism))
-            names.UnionWith(await CollectAsync(hours, hour => store.ListFoldersAsync(SegmentId.FolderOf(hour), cancellationToken)));
-        return new NodeList([.. names.Where(name => NodeName.Fault(name) is null).Select(name => new NodeName(name))]);
+        {
+            var folders = await Task.WhenAll(hours.Select(hour => store.ListFoldersAsync(SegmentId.FolderOf(hour), cancellationToken)));
+            foreach (var (hour, names) in hours.Zip(folders))
+            {
+                foreach (var node in names.Where(name => NodeName.Fault(name) is null).Select(name => new NodeName(name)))
+                    nodes[node] = new NodeHours(node, nodes.GetValueOrDefault(node)?.First ?? hour, hour);
+            }
+        }
+
+        var (first, last) = (nodes.Values.Min(node => node.First), nodes.Values.Max(node => node.Last));
+        var shorter = nodes.Values.Select(node => new NodeHours(node.Node, node.First > first ? node.First : null, node.Last < last ? node.Last : null));
+        return new NodeList([.. nodes.Keys], [.. shorter.Where(node => (node.First ?? node.Last) is not null)]);
     }
 
     public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)

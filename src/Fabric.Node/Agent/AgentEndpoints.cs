@@ -43,6 +43,8 @@ internal sealed class AgentEndpoints : IAsyncDisposable
             var admin = new AdminServer(routes, reader, reports, services.GetService<AgentRemoting>());
             endpoints.Questions = admin.Questions;
             endpoints._open.Add(admin);
+            foreach (var listener in services.GetServices<IReadOnlyListener>())
+                listener.Serve(admin.HandleReadOnlyAsync);
             await Named("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
             if (options.MetricsAddress is { } metricsAddress)
             {

@@ -55,9 +55,9 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     }
 
     /// <returns>Null if the agent is on another machine. A local file at the same path may be another node's journal.</returns>
-    private static async Task<NodeJournal?> OpenLocalAsync(StatusAnswer status, NodeJournal? old, CancellationToken cancellationToken)
+    private async Task<NodeJournal?> OpenLocalAsync(StatusAnswer status, NodeJournal? old, CancellationToken cancellationToken)
     {
-        if (!File.Exists(status.Journal.Path) || old?.Folder is not null)
+        if (_agent.IsRemote || !File.Exists(status.Journal.Path) || old?.Folder is not null)
             return null;
         if (old?.History.Horizon.LastOrdering >= status.Journal.LastOrdering)
             return old;

@@ -7,5 +7,5 @@ public static class ArchiveFeature
 {
     public const string Condition = "HistoryArchived";
 
-    public static IContribution[] ForCommandLine() => [new ArchiveConnector(), new ArchiveCheck()];
+    public static IContribution[] ForCommandLine() => [new ArchiveConnector(), new ArchiveCheck(), new HistoryGateway()];
 }

@@ -20,7 +20,8 @@ public static class PolicyPaths
 
     /// <summary>
     /// Uses POST, although it changes nothing. Takes policies as a JSON body, <c>delete</c> once for each policy that would be deleted, and
-    /// <c>namespace</c> for policies that specify none. Returns a <see cref="PolicyTestAnswer"/>.
+    /// <c>namespace</c> for policies that specify none. With <c>teamSince</c>, the namespace's creation, it answers for that namespace's team.
+    /// Returns a <see cref="PolicyTestAnswer"/>.
     /// </summary>
     public const string TestPolicies = "/v1/policies/test";
 }

@@ -12,6 +12,8 @@ public sealed record ToolRun(int ExitCode, string Stdout, string Stderr)
 
     public ToolRun MustEndWith(int code) =>
         ExitCode == code ? this : throw new InvalidOperationException($"fabric ended with {ExitCode}, not {code}:\n{Stdout}\n{Stderr}");
+
+    public override string ToString() => $"{Stdout}{Stderr}exit code {ExitCode}";
 }
 
 /// <summary>The command <c>fabric</c>, given on a node.</summary>
@@ -27,17 +29,21 @@ public static class FabricTool
         async () => (await RunAsync(node, "services", service, "--at", "now")).Stdout.Contains(endpoint, StringComparison.Ordinal),
         $"the journal has the endpoint {endpoint} of {service}", TimeSpan.FromSeconds(60));
 
-    public static async Task<ToolRun> RunAsync(EndToEndNode node, params string[] arguments)
+    public static Task<ToolRun> RunAsync(EndToEndNode node, params string[] arguments) => RunAsync(StartInfo(node, arguments));
+
+    public static ProcessStartInfo StartInfo(EndToEndNode node, string[] arguments)
     {
-        var start = new ProcessStartInfo(
-            "nsenter", [$"--net={node.Namespace.NetnsPath}", Shipped.Tool, .. arguments])
-        {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        };
+        var start = new ProcessStartInfo("nsenter", [$"--net={node.Namespace.NetnsPath}", Shipped.Tool, .. arguments]);
         start.Environment["FABRIC_JOURNAL"] = node.JournalPath;
         start.Environment["FABRIC_ADMIN_SOCKET"] = node.Options["admin-socket"];
         start.Environment["FABRIC_OVS_DB"] = node.Options["ovs-db"];
         start.Environment["FABRIC_OVS_RUN_DIR"] = node.Options["ovs-run-dir"];
+        return start;
+    }
+
+    public static async Task<ToolRun> RunAsync(ProcessStartInfo start)
+    {
+        start.RedirectStandardOutput = start.RedirectStandardError = true;
         using var deadline = new CancellationTokenSource(s_within);
         using var process = Process.Start(start)!;
         var stdout = process.StandardOutput.ReadToEndAsync(deadline.Token);

@@ -9,7 +9,7 @@ namespace Fabric.Node.Tests;
 public sealed class SampleTrials : IPolicyDryRun
 {
     public Task<PolicyTestAnswer> TestAsync(
-        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken)
+        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
         var (now, first) = (SampleNode.Start, changed[0].Ref);
         TestedConnection Connection(string source, int host, DateTimeOffset last, bool isOpen, string reason, string? remedy) => new(

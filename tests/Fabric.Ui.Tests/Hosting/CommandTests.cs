@@ -36,6 +36,7 @@ public sealed class CommandTests : IDisposable
         var kubectl = Path.Combine(_folder.FullName, "kubectl");
         await File.WriteAllTextAsync(kubectl, $"""
             #!/bin/sh
+            [ "$1" != auth ] || exec echo yes
             [ "$1" != get ] || exec echo fabric-node-a1 node-a
             echo "$@" >>{_folder.FullName}/asked
             exec {PathOf("fabric")} relay --admin-socket {agent.SocketPath}

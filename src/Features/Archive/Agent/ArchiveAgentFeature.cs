@@ -1,8 +1,10 @@
 using Fabric.Agent.Base;
+using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
 using Fabric.Messages;
+using Fabric.Policy.Agent;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Archive.Agent;
@@ -25,6 +27,10 @@ public sealed class ArchiveAgentFeature : AgentFeature
             services.AddPart(s => s.Make<ServerAddress>(service));
         services.AddSingleton(archive).AddSingleton(s => new ServerConnection(archive, s.GetService<ServerAddress>()))
             .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
-            .AddSingleton<IAdminRoutes, ArchiveProxy>();
+            .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedConnections, ArchivedConnections>();
+        if (archive.QueryAddress is null)
+            return;
+        services.AddPart(s => s.Make<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>())
+            .AddPart(s => s.Make<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsSingleton));
     }
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Fabric.Agent.Options;
 using Fabric.Kubernetes;
 
@@ -13,7 +14,11 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
         new("history-server", "URL", "The history server to copy journals and flow records to: https://HOST[:PORT], or service:NAMESPACE/NAME.", ""),
         new("history-tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key for the history server.", "/etc/fabric-history"),
         new("history-interval", "TIME", "The time between uploads to the history server. A node that dies loses about this much.", "10s"),
+        new("history-query-address", "ADDR:PORT|off", "Where the history server reads this agent for its users, with mutual TLS. It can change nothing.", "off"),
     ];
+
+    /// <summary>Null if users can't ask through the server.</summary>
+    public IPEndPoint? QueryAddress { get; private init; }
 
     public bool IsOn => Url is not null || Service is not null;
 
@@ -21,7 +26,12 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
     {
         var text = values.Raw.Text(Server)!;
         var options = new ArchiveOptions(
-            null, null, values.AbsolutePath("history-tls-dir"), values.Duration("history-interval", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)));
+            null, null, values.AbsolutePath("history-tls-dir"), values.Duration("history-interval", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)))
+        {
+            QueryAddress = values.ListenAddress("history-query-address"),
+        };
+        if (options.QueryAddress is not null)
+            values.FailWithoutKubernetes(node, "history-query-address", "Kubernetes decides which users may ask");
         if (text.StartsWith(ServicePrefix, StringComparison.Ordinal) && text[ServicePrefix.Length..].Split('/') is [{ Length: > 0 } ns, { Length: > 0 } name])
         {
             values.FailWithoutKubernetes(node, Server, "a Service is an object of Kubernetes");

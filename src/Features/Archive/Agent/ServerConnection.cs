@@ -1,6 +1,4 @@
 using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
 using System.Text.Json;
 using Fabric.Messages;
 
@@ -9,9 +7,6 @@ namespace Fabric.Archive.Agent;
 /// <summary>The agent's connections to the history server. Thread-safe.</summary>
 internal sealed class ServerConnection : IDisposable
 {
-    /// <summary>Short, because a question about a failing network waits for it.</summary>
-    private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
-
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>New connections spread over new replicas, and use renewed certificates.</summary>
@@ -50,18 +45,11 @@ internal sealed class ServerConnection : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ReasonOf(e)}", e);
+            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.ReasonOf(e)}", e);
         }
     }
 
     public void Dispose() => _http.Dispose();
-
-    private static string ReasonOf(Exception failure) => failure switch
-    {
-        OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
-        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closes the connection, as it does for an untrusted certificate",
-        _ => (failure.InnerException ?? failure).Message,
-    };
 
     private static string? ErrorIn(byte[] answer)
     {
@@ -79,21 +67,7 @@ internal sealed class ServerConnection : IDisposable
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
     {
         var host = _options.Url?.IdnHost ?? _service?.ClusterIp ?? throw new IOException("that Service does not exist, or has no ClusterIP");
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(s_connectTimeout);
-            await socket.ConnectAsync(host, _options.Url?.Port ?? ArchiveRoutes.DefaultPort, timeout.Token);
-            timeout.CancelAfter(s_requestTimeout);
-            var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
-            await stream.AuthenticateAsClientAsync(ArchiveTls.ForAgent(_options.TlsFolder), timeout.Token);
-            return stream;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        var address = new DnsEndPoint(host, _options.Url?.Port ?? ArchiveRoutes.DefaultPort);
+        return await ArchiveTls.ConnectAsync(address, _options.TlsFolder, ArchiveTls.ServerName, s_requestTimeout, cancellationToken);
     }
 }

@@ -32,11 +32,17 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
     private readonly AgentClient _agent;
     private readonly HistoryRange _range;
     private readonly RangeRestore _restore;
+    private Dictionary<NodeName, NodeHours> _hours = [];
 
     public ArchiveClient(AgentClient agent, HistoryRange range) => (_agent, _range, _restore) = (agent, range, new RangeRestore(this, range));
 
-    public Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken) =>
-        NodesAsync($"{ArchiveRoutes.Nodes}?{Query(since, _range.Until)}", cancellationToken);
+    public async Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken)
+    {
+        var list = await NodesAsync($"{ArchiveRoutes.Nodes}?{ArchiveRoutes.RangeQuery(since, _range.Until)}", cancellationToken);
+        if (since == _range.Since)
+            _hours = (list.Hours ?? []).ToDictionary(hours => hours.Node);
+        return list.Nodes;
+    }
 
     public Task<ImmutableArray<NodeName>> FindPodsAsync(string ns, string name, bool isPrefix, CancellationToken cancellationToken) =>
         SearchAsync(IndexTerms.OfPod(ns, name) + (isPrefix ? "" : IndexTerms.End), cancellationToken);
@@ -51,15 +57,20 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 
     public async Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken)
     {
-        var path = $"{ArchiveRoutes.Horizon}?{Query(_range.Since, null)}";
+        var path = $"{ArchiveRoutes.Horizon}?{ArchiveRoutes.RangeQuery(_range.Since, null)}";
         return (await _agent.GetAsync(node is { } other ? AgentClient.On(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
     }
 
     public Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken) =>
         _restore.RestoreAsync(node, folder, cancellationToken);
 
-    public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken) =>
-        (await _agent.GetAsync($"{ArchiveRoutes.Segments}?node={node}&{Query(since, until)}", ArchiveJson.Default.SegmentList, cancellationToken)).Answer;
+    public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
+    {
+        // The server lists each hour, and an autoscaled node has few of a long range. One that is still running may have begun the next.
+        var hours = _hours.GetValueOrDefault(node);
+        var query = ArchiveRoutes.RangeQuery(hours?.First ?? since, new[] { hours?.Last?.AddHours(2), until }.Min());
+        return (await _agent.GetAsync($"{ArchiveRoutes.Segments}?node={node}&{query}", ArchiveJson.Default.SegmentList, cancellationToken)).Answer;
+    }
 
     public async Task<byte[]?> ReadAsync(SegmentId id, CancellationToken cancellationToken)
     {
@@ -73,12 +84,9 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
         }
     }
 
-    private static string Query(DateTimeOffset? since, DateTimeOffset? until) => string.Join('&', new[] { (Name: "since", Time: since), (Name: "until", Time: until) }
-        .Where(bound => bound.Time is not null).Select(bound => $"{bound.Name}={Rfc3339TimeConverter.Text(bound.Time!.Value)}"));
+    private async Task<ImmutableArray<NodeName>> SearchAsync(string prefix, CancellationToken cancellationToken) => (await NodesAsync(
+        $"{ArchiveRoutes.Index}?prefix={Uri.EscapeDataString(prefix)}&{ArchiveRoutes.RangeQuery(_range.Since, _range.Until)}", cancellationToken)).Nodes;
 
-    private Task<ImmutableArray<NodeName>> SearchAsync(string prefix, CancellationToken cancellationToken) =>
-        NodesAsync($"{ArchiveRoutes.Index}?prefix={Uri.EscapeDataString(prefix)}&{Query(_range.Since, _range.Until)}", cancellationToken);
-
-    private async Task<ImmutableArray<NodeName>> NodesAsync(string path, CancellationToken cancellationToken) =>
-        (await _agent.GetAsync(path, ArchiveJson.Default.NodeList, cancellationToken)).Answer.Nodes;
+    private async Task<NodeList> NodesAsync(string path, CancellationToken cancellationToken) =>
+        (await _agent.GetAsync(path, ArchiveJson.Default.NodeList, cancellationToken)).Answer;
 }

@@ -16,6 +16,10 @@ public static class ArchiveRoutes
 
     /// <summary>Only on agents.</summary>
     public const string Horizon = "/v1/history/horizon";
+
+    public static string RangeQuery(DateTimeOffset? since, DateTimeOffset? until) =>
+        string.Join('&', new[] { (Name: "since", Time: since), (Name: "until", Time: until) }
+            .Where(bound => bound.Time is not null).Select(bound => $"{bound.Name}={Rfc3339TimeConverter.Text(bound.Time!.Value)}"));
 }
 
 /// <summary>Where a node's next upload begins.</summary>
@@ -24,7 +28,12 @@ public static class ArchiveRoutes
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
 /// <summary>The nodes that have segments in a time range, or that match a search.</summary>
-public sealed record NodeList(ImmutableArray<NodeName> Nodes);
+/// <param name="Hours">Of those that lack the range's first or last hour. A search has none.</param>
+public sealed record NodeList(ImmutableArray<NodeName> Nodes, ImmutableArray<NodeHours>? Hours = null);
+
+/// <summary>The hours of a range in which a node has segments.</summary>
+/// <param name="First">Null if it has the first hour that any node has; the same for the last.</param>
+public sealed record NodeHours(NodeName Node, DateTimeOffset? First, DateTimeOffset? Last);
 
 /// <summary>A node's segments in the hours of a time range.</summary>
 /// <param name="Segments">Oldest first, without those that another one covers.</param>

@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -10,15 +12,45 @@ public static class ArchiveTls
 {
     public const string ServerName = "fabric-history", AgentName = "fabric-node";
 
-    /// <exception cref="IOException">A file is missing or invalid.</exception>
-    public static SslClientAuthenticationOptions ForAgent(string folder)
+    /// <summary>Short, because a question about a failing network waits for it.</summary>
+    private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Reads the certificates for each connection, because they may have been renewed.</summary>
+    /// <param name="peer">The name that the other side's certificate must have.</param>
+    public static async ValueTask<Stream> ConnectAsync(
+        DnsEndPoint address, string folder, string peer, TimeSpan handshakeTimeout, CancellationToken cancellationToken)
     {
-        var (own, trust) = Load(folder);
-        return new SslClientAuthenticationOptions { TargetHost = ServerName, ClientCertificateContext = own, CertificateChainPolicy = trust };
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            timeout.CancelAfter(s_connectTimeout);
+            await socket.ConnectAsync(address.Host, address.Port, timeout.Token);
+            timeout.CancelAfter(handshakeTimeout);
+            var (own, trust) = Load(folder);
+            var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
+            await stream.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions { TargetHost = peer, ClientCertificateContext = own, CertificateChainPolicy = trust }, timeout.Token);
+            return stream;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
+    /// <summary>Why a request over such a connection has failed.</summary>
+    public static string ReasonOf(Exception failure) => failure switch
+    {
+        OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
+        HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closes the connection, as it does for an untrusted certificate",
+        _ => (failure.InnerException ?? failure).Message,
+    };
+
+    /// <param name="peer">The name that a client's certificate must have.</param>
     /// <exception cref="IOException">A file is missing or invalid.</exception>
-    public static SslServerAuthenticationOptions ForServer(string folder)
+    public static SslServerAuthenticationOptions ForListener(string folder, string peer)
     {
         var (own, trust) = Load(folder);
         return new SslServerAuthenticationOptions
@@ -27,11 +59,12 @@ public static class ArchiveTls
             ClientCertificateRequired = true,
             CertificateChainPolicy = trust,
             RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                errors == SslPolicyErrors.None && certificate is X509Certificate2 agent && agent.MatchesHostname(AgentName, allowWildcards: false),
+                errors == SslPolicyErrors.None && certificate is X509Certificate2 client && client.MatchesHostname(peer, allowWildcards: false),
         };
     }
 
-    private static (SslStreamCertificateContext Own, X509ChainPolicy Trust) Load(string folder)
+    /// <exception cref="IOException">A file is missing or invalid.</exception>
+    public static (SslStreamCertificateContext Own, X509ChainPolicy Trust) Load(string folder)
     {
         try
         {

@@ -7,8 +7,9 @@ namespace Fabric.Diagnosis;
 internal static class Investigation
 {
     /// <returns>A sentence for each time of which a node's evidence is missing.</returns>
-    public static async Task<List<string>> RunAsync(EvidenceSource source, IReadOnlyList<Route> routes)
+    public static async Task<List<string>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
     {
+        var routes = plans.SelectMany(plan => plan.Routes).ToList();
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
         var histories = new Dictionary<NodeName, NodeHistory>();
         try
@@ -32,6 +33,8 @@ internal static class Investigation
                 outcomes.AddTo(route);
                 await HostPortFindings.RefineAsync(source, route);
             }
+            if (source.Team is { } team)
+                plans.ForEach(new TeamRoutes(source, team).Limit);
             return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."), .. await GapsAsync(source, histories)];
         }
         finally

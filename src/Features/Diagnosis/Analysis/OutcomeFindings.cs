@@ -1,6 +1,7 @@
 using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -140,7 +141,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
 
     private Finding Refused(Route route, Leg leg, Attempt last, Period period)
     {
-        var (port, target) = (Wording.Port(route.Protocol, leg.Port), PodNames.WorkloadOf($"{leg.Target}"));
+        var (port, target) = (Wording.Port(route.Protocol, leg.Port), Workloads.OfPodName($"{leg.Target}"));
         var scans = leg.Target.Node is { } node && route.Protocol == PacketProtocol.Tcp ? evidence.GetValueOrDefault(node)?.Scans ?? [] : [];
         // A scan after the repair finds the port open.
         var scan = scans.LastOrDefault(s => s.Pod == leg.Address && (period with { To = last.Time }).Contains(s.At, s_scanAge)
@@ -195,7 +196,9 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     $"tcpdump -ni any host {leg.Address}"),
             };
         }
-        if (leg.Target.Node is not { } node || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
+        // At another namespace's pod, a team's masqueraded attempts can't be told from those of others, and are hidden with them.
+        var isHidden = source.Team?.Owns(pod) == false && leg.Packet.Source.Address != route.Source;
+        if (leg.Target.Node is not { } node || isHidden || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
             return silent with { Evidence = [$"The packets left {first}. Whether they arrived is not known."] };
         var arrivals = leg.Arrivals.FindAll(arrival => new Period(failures[0].Time, failures[^1].Time).Contains(arrival.Time, Attempt.Skew));
         if (node == first || arrivals.Exists(arrival => arrival.Outcome == TrafficOutcome.Unanswered))

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.CommandLine;
 using Fabric.History;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
@@ -7,7 +8,8 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>Describes a denial by the change that led to it, and by the rules that nearly allow the connection.</summary>
-internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
+/// <param name="team">Null if the labels of all pods may be shown.</param>
+internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, TeamScope? team)
 {
     /// <param name="chain">The events that led to the dropping flow.</param>
     /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
@@ -43,7 +45,7 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         {
             Changes = ChangesOf(route, leg, period, verdict, chain),
             Evidence = [.. facts.OfType<string>()],
-            Remedy = new PolicyRemedies(LabelsOf).For(route, leg, dropped, atTarget),
+            Remedy = new PolicyRemedies(SelectableBy).For(route, leg, dropped, atTarget),
         };
 
         bool HasServicePort(NearMiss near) => near.IsOtherPort && near.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
@@ -74,6 +76,9 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         ];
         return named.IsEmpty ? recent.RemoveAll(change => !involved.Contains(change.Object)) : named;
     }
+
+    private PodInfo? SelectableBy(NodeName? node, string? pod) =>
+        pod is not null && team?.Owns(pod) == false ? PolicyRemedy.AnyPodOf(pod.Split('/')[0]) : LabelsOf(node, pod);
 
     private PodInfo? LabelsOf(NodeName? node, string? pod) =>
         node is { } name && evidence.GetValueOrDefault(name)?.FindPod(pod) is { } found

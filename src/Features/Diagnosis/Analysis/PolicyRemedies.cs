@@ -45,7 +45,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         var both = steps.Length > 1 ? "The policies of both ends deny it. " : "";
         if (manifests.Count == 0)
             return new Remedy(both + string.Join(' ', advice));
-        return new Remedy(both + (advice is [var other] ? $"{other} For the other end:" : "To allow just this:"),
+        var lead = steps[0].Warning is { } warning ? $"{Wording.Sentence(warning)} To apply it:" : "To allow just this:";
+        return new Remedy(both + (advice is [var other] ? $"{other} For the other end:" : lead),
             $"echo {Wording.Quote($"\n{string.Join("\n---\n", manifests)}\n")} | kubectl apply -f -");
     }
 
@@ -73,7 +74,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             return new Step(verdict.Remedy ?? "");
         if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)
             return new Step(exception, Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {Wording.Quote(verdict.Rule.Policy.Name)}");
-        return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, PodNames.WorkloadOf($"{peerEnd}")));
+        return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.OfPodName($"{peerEnd}")),
+            Warning: PolicyRemedy.WarningFor(peer));
     }
 
     /// <summary>With kube-proxy a rule must match all endpoints, which the Service's selector does.</summary>
@@ -92,7 +94,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     {
         if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
             return null;
-        var words = $"{PodNames.WorkloadOf(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
+        var words = $"{Workloads.OfPodName(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
         var name = string.Concat(words.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
             .Trim('-');
         string[] lines =
@@ -106,5 +108,6 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     /// <summary>What allows the connection at one of its ends.</summary>
     /// <param name="Advice">Applies if there is no manifest.</param>
     /// <param name="Edit">The command that opens the policy which the advice is about.</param>
-    private sealed record Step(string Advice, string? Manifest = null, string? Edit = null);
+    /// <param name="Warning">What the manifest allows besides the connection.</param>
+    private sealed record Step(string Advice, string? Manifest = null, string? Edit = null, string? Warning = null);
 }

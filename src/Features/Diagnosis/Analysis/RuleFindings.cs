@@ -16,7 +16,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     private const string WasHidden = "It would have been denied before too, but the packets did not get that far.";
 
-    private readonly PolicyFindings _policies = new(evidence);
+    private readonly PolicyFindings _policies = new(evidence, source.Team);
     private readonly Dictionary<NodeName, NodeState> _finalStates = [];
 
     public async Task AddToAsync(Route route)
@@ -45,7 +45,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 var exchange = result.Exchange;
                 AddPath(leg, period, PathOf(route, leg, exchange));
                 var isExplained = index >= periods.Count - 2 * MaxExplained;
-                if (exchange.Packet?.End is PacketOutcome.ToHost exit && $"{exit}" != $"{leg.Exits.LastOrDefault()?.Outcome}")
+                if (ExitOf(exchange) is { } exit && $"{exit}" != $"{leg.Exits.LastOrDefault()?.Outcome}")
                 {
                     var chain = isExplained && leg.Exits.Count > 0 && result.Flip is { } flip ? await flip.FindCauseAsync(source.Cancellation) : null;
                     leg.Exits.Add(new Exit(period.From, exit, OriginOf(chain)));
@@ -105,6 +105,13 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             leg.Paths.Add((period, nodes));
     }
 
+    /// <summary>What the host does with the packet may name any object, so a team learns only the node.</summary>
+    private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.End switch
+    {
+        PacketOutcome.ToHost exit => source.Team is null ? exit : new PacketOutcome.ToHost(exit.Node),
+        _ => null,
+    };
+
     private IEnumerable<(Period Period, RuleResult Result)> PeriodsOf(PacketQuery? packet, Period within)
     {
         var all = packet is null ? [] : results.GetValueOrDefault(packet, []);
@@ -121,33 +128,46 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         {
             return new Finding(Cause.NoPod, $"no pod has the address {leg.Address}{(route.Service is null ? "" : ", which is still an endpoint")}", period, leg)
             {
-                Remedy = new Remedy("See which pod had it:", $"kubectl fabric ip history {leg.Address}"),
+                Remedy = source.Team is null ? new Remedy("See which pod had it:", $"kubectl fabric ip history {leg.Address}") : null,
             };
         }
         var chain = !isExplained ? null : result.Flip is { } flip ? await flip.FindCauseAsync(cancellationToken)
             : await new TraceReport(histories).CauseAsync(exchange, cancellationToken);
         // The event that ends the period is no part of it.
         var last = period.IsOpen ? source.End : period.To.AddMilliseconds(-1);
+        var atTarget = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { Ruling: { } ruling } ? await DenialAtTargetAsync(leg, exchange, ruling) : null;
+        if (source.Team is { } team)
+        {
+            var findings = new TeamRuleFindings(team, _policies, histories, cancellationToken);
+            return WithOrigin(await findings.DescribeAsync(route, leg, period, exchange, chain, atTarget, last), result, chain);
+        }
+
         var notes = isExplained ? await ITraceStep.NotesAsync(exchange, histories, last, cancellationToken) : [];
         var finding = exchange.Fault is PacketOutcome.Dropped { Ruling: not null } dropped
-            ? _policies.Describe(route, leg, period, dropped, chain, period.IsOpen ? await DenialAtTargetAsync(leg, exchange, dropped.Ruling!) : null)
+            ? _policies.Describe(route, leg, period, dropped, chain, atTarget)
             : new Finding(Cause.Dropped, exchange.Missing ?? $"its {(exchange.HasArrived ? "replies" : "packets")} are {exchange.Fault}", period, leg)
             {
                 Remedy = RemedyOf(result, chain),
             };
-        finding = finding with { Evidence = [.. finding.Evidence, .. notes.Select(Wording.Sentence)] };
+        return WithOrigin(finding with { Evidence = [.. finding.Evidence, .. notes.Select(Wording.Sentence)] }, result, chain);
+    }
+
+    private Finding WithOrigin(Finding finding, RuleResult result, CauseChain? chain)
+    {
         if (HiddenDenialOf(result) is { } hidden)
         {
             return finding with
             {
-                Changes = _policies.LastChangesOf(hidden, period.From),
+                Changes = _policies.LastChangesOf(hidden, finding.Period.From),
                 Evidence = finding.Evidence.Insert(0, WasHidden),
             };
         }
-        return finding with { Origin = finding.Changes.IsEmpty && period.From == result.From ? OriginOf(chain) : null };
+        return finding with { Origin = finding.Changes.IsEmpty && finding.Period.From == result.From ? OriginOf(chain) : null };
     }
 
-    private static string? OriginOf(CauseChain? chain) => chain?.Origin is { } link ? $"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}" : null;
+    /// <summary>An event may name any namespace's objects, so a team gets none.</summary>
+    private string? OriginOf(CauseChain? chain) =>
+        source.Team is null && chain?.Origin is { } link ? $"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}" : null;
 
     /// <summary>The denial, if the event has only removed a drop before it. That event may be a remedy, and must not be blamed.</summary>
     private static PolicyVerdict? HiddenDenialOf(RuleResult result)

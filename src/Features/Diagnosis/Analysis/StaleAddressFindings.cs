@@ -14,7 +14,7 @@ internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvi
         var (first, last) = (failures[0], failures[^1]);
         var former = route.Legs.Find(leg => leg.Address == last.Flow.Target.Address)?.Target.Pod;
         var switched = route.ClientAttempts.Where(a => a.IsSuccess && a.Time > first.Time && (a.Protocol, a.Flow.Port) == (last.Protocol, last.Flow.Port))
-            .Where(a => former is null || a.Flow.Target.Pod is null || PodNames.WorkloadOf($"{a.Flow.Target}") == PodNames.WorkloadOf(former))
+            .Where(a => former is null || a.Flow.Target.Pod is null || Workloads.OfPodName($"{a.Flow.Target}") == Workloads.OfPodName(former))
             .GroupBy(a => a.Flow.Target.Address, a => a.Time).Select(times => times.Min()).Where(time => time > last.Time);
         return switched.Append(end - last.Time > OutcomeFindings.MaxPause ? last.Time : DateTimeOffset.MaxValue).Min();
     }

@@ -33,7 +33,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var connection = new Connection(clients, await names.TargetAsync(target, port, clients.Ends), protocol, port, isEstablished);
         var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
         var lookups = await Lookups.PlanAsync(source, plan);
-        plan.Notes.AddRange(await Investigation.RunAsync(source, [.. plan.Routes, .. lookups.SelectMany(lookup => lookup.Routes)]));
+        plan.Notes.AddRange(await Investigation.RunAsync(source, [plan, .. lookups]));
         return new ConnectionDiagnosis(source, plan, lookups).Answer();
     }
 
@@ -120,6 +120,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 
     private (DiagnosisStatus, string) NotFailing(List<Incident> incidents, ImmutableArray<SilentNode> missing)
     {
+        if (source.Team is { } team && plan.Routes.Count == 0)
+            return (DiagnosisStatus.Unknown, $"No attempt from {From} to {To} was recorded for namespace {team.Namespace}. Try to connect, and ask again.");
         if (plan.Routes.Count == 0)
             return (DiagnosisStatus.Fails, $"{From} can't reach {To}: they have no addresses of the same IP family.");
         var earlier = Outages(incidents) switch
@@ -130,6 +132,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         };
         var legs = _lasting.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen).ToList();
         var unknown = !missing.IsEmpty ? $"the evidence of {Wording.List(missing.Select(node => node.Node.Value))} is missing"
+            : legs.Count == 0 && source.Team is not null ? "no attempt to its present addresses was recorded"
             : legs.Count == 0 ? "the destination's addresses are not known"
             : legs.Exists(leg => !leg.IsFollowed) ? "its packets could not be followed through the pod network" : null;
         if (unknown is not null)

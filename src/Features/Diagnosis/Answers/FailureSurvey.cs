@@ -32,7 +32,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         {
             var similar = UnknownNameException.Similar(ns, (await names.PodsInAsync()).Select(pod => pod.Namespace).OfType<string>());
             throw new UnknownNameException($"no pod of namespace {ns} is known since {Wording.Time(source.Range.Since)}. "
-                + (similar.Length > 0 ? $"Did you mean {Wording.List(similar, "or")}?" : "Name another with -n, or all with -A."));
+                + (similar.Length > 0 ? $"Did you mean {Wording.List(similar, "or")}?" : $"Name another with -n{(source.Team is null ? ", or all with -A" : "")}."));
         }
         var isOfPods = Involves(pods);
         return await new FailureSurvey(source, $"in namespace {ns}", a => isOfPods(a) || a.Flow.Service?.Name?.Split('/')[0] == ns)
@@ -100,7 +100,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         foreach (var same in candidates.Take(MaxConnections))
             plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(await ConnectionOfAsync([.. same])));
         if (plans.Count > 0)
-            notes.AddRange(await Investigation.RunAsync(source, [.. plans.SelectMany(plan => plan.Routes)]));
+            notes.AddRange(await Investigation.RunAsync(source, plans));
         foreach (var route in plans.SelectMany(plan => plan.Routes))
             EndAbandonedAddresses(route);
         ImmutableArray<Incident> incidents =
@@ -146,7 +146,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             var holders = (await _names.AddressAsync(same.Key)).Ends;
             clients.AddRange(holders.Where(end => holders.Length == 1 || same.Any(attempt => end.Period.Contains(attempt.Time, Attempt.Skew))));
         }
-        var name = clients.Find(client => client.Pod is not null)?.Pod is { } pod ? PodNames.WorkloadOf(pod) : last.Flow.Source.WorkloadName;
+        var name = clients.Find(client => client.Pod is not null)?.Pod is { } pod ? Workloads.OfPodName(pod) : last.Flow.Source.WorkloadName;
         return new Connection(new Party(name, [.. clients]), await _names.TargetOfAsync(last.Flow), last.Protocol,
             last.RequestedPort == 0 ? null : last.RequestedPort);
     }

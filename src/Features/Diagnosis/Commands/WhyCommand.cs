@@ -76,7 +76,8 @@ internal sealed class WhyCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var (from, to) = (parsed.GetValue(_source), parsed.GetValue(_target));
-        if (to is null && IpAddress.TryParse(from, null, out _) && parsed.GetValue(_port) is null && parsed.GetValue(_protocol) is null)
+        var isAddress = to is null && IpAddress.TryParse(from, null, out _) && parsed.GetValue(_port) is null && parsed.GetValue(_protocol) is null;
+        if (isAddress && common.Team is null)
             return await ExplainAddressAsync(parsed, from!, cancellationToken);
         Check(parsed);
         var now = DateTimeOffset.UtcNow;
@@ -96,7 +97,8 @@ internal sealed class WhyCommand(CommonOptions common)
                 ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
                 : throw new CommandException(ExitCode.Wrong, e.Message, e);
         }
-        var events = to is not null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
+        // The journals' events are of all namespaces.
+        var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
             ? await EventsAsync(session, parsed, answer, since ?? new EventBound(null, source.Range.Since), until)
             : null;
         await WriteAsync(parsed, answer, events);
@@ -123,6 +125,8 @@ internal sealed class WhyCommand(CommonOptions common)
     {
         var (named, first, last) = (_history.NamedIn(parsed), since?.Time, until?.Time);
         var isByEvent = (since?.Ordering ?? until?.Ordering) is not null;
+        if (isByEvent && common.Team is not null)
+            throw new CommandException(ExitCode.Usage, "an event's number belongs to one node: give --since and --until a time");
         if (isByEvent)
         {
             named = await _history.FindAsync(parsed, cancellationToken, PacketIn(parsed) is { } packet ? Subject.Of(packet) : []);
@@ -134,20 +138,27 @@ internal sealed class WhyCommand(CommonOptions common)
         }
         if (last < first)
             throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
-        await session.OpenAsync(named, !isByEvent && parsed.GetValue(_history.Journals) is not [_, ..],
-            newest => new EvidenceQuery(first ?? (last ?? newest) - s_defaultRange, last), cancellationToken);
+        await session.OpenAsync(named, !isByEvent && parsed.GetValue(_history.Journals) is not [_, ..], RangeUntil, cancellationToken);
+        if (common.Team is { } team)
+            await session.Source.LimitToAsync(team);
+
+        EvidenceQuery RangeUntil(DateTimeOffset newest)
+        {
+            var start = first ?? (last ?? newest) - s_defaultRange;
+            return new EvidenceQuery(common.Team?.StartOf(start, last ?? newest) ?? start, last);
+        }
     }
 
     private Task<DiagnosisAnswer> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
     {
-        var ns = parsed.GetValue(_namespace) ?? parsed.GetValue(_context) ?? "default";
+        var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace) ?? parsed.GetValue(_context) ?? "default";
         var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? AskedPacket.Kind(name) : (PacketProtocol?)null, parsed.GetValue(_port));
         return (parsed.GetValue(_source), parsed.GetValue(_target)) switch
         {
             (null, _) => parsed.GetValue(_all) ? FailureSurvey.OfClusterAsync(source) : FailureSurvey.OfNamespaceAsync(source, ns),
             (var end, null) => FailureSurvey.OfEndAsync(source, EndName.Parse(end, ns), protocol, port),
             var (from, to) => ConnectionDiagnosis.AskAsync(
-                source, from, to, (ns, parsed.GetValue(_namespace) is not null), protocol, port, parsed.GetValue(_established)),
+                source, from, to, (ns, (common.Team?.Namespace ?? parsed.GetValue(_namespace)) is not null), protocol, port, parsed.GetValue(_established)),
         };
     }
 

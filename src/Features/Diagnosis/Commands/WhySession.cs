@@ -21,7 +21,7 @@ internal sealed class WhySession(string adminSocket) : IDisposable
     {
         if (mayBeLive && await StatusAsync(cancellationToken) is { } status && (named is null || named.SequenceEqual([status.Journal.Path])))
         {
-            Dictionary<NodeName, string> own = File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
+            Dictionary<NodeName, string> own = !_agent.IsRemote && File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
             Source = await AgentEvidence.ConnectAsync(_agent, own, range(DateTimeOffset.UtcNow), cancellationToken);
             return;
         }
@@ -47,7 +47,7 @@ internal sealed class WhySession(string adminSocket) : IDisposable
         {
             return (await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken)).Answer;
         }
-        catch (CommandException)
+        catch (CommandException) when (!_agent.IsRemote)
         {
             // The node's files can be read without its agent.
             return null;

@@ -25,6 +25,9 @@ public static class EvidenceRoutes
     public static EvidenceRoute<NodeAttempts> Attempts =>
         new("/v1/evidence/attempts", EvidenceAnswerJson.Default.NodeAttempts, NodeEvidenceReader.ReadAttemptsAsync);
 
+    public static EvidenceRoute<ContactList> Contacts =>
+        new("/v1/evidence/contacts", EvidenceAnswerJson.Default.ContactList, NodeEvidenceReader.ReadContactsAsync);
+
     public static EvidenceRoute<ResolvedName> Name => new("/v1/evidence/name", EvidenceAnswerJson.Default.ResolvedName, NodeEvidenceReader.ReadNameAsync);
 }
 
@@ -34,5 +37,6 @@ public static class EvidenceRoutes
 [JsonSerializable(typeof(NodeEvidence))]
 [JsonSerializable(typeof(ServiceTimeline))]
 [JsonSerializable(typeof(NodeAttempts))]
+[JsonSerializable(typeof(ContactList))]
 [JsonSerializable(typeof(ResolvedName))]
 public sealed partial class EvidenceAnswerJson : JsonSerializerContext;

@@ -40,6 +40,9 @@ public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> 
     public bool HasFaults { get; init; }
 }
 
+/// <summary>The flow records that tell which pods and Services a namespace has had connections with.</summary>
+public sealed record ContactList(ImmutableArray<TrafficRecord> Records);
+
 /// <summary>The addresses that a node's pods got for a domain name.</summary>
 public sealed record ResolvedName(ImmutableArray<ResolvedAddress> Answers);
 

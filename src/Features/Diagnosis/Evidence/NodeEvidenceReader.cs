@@ -62,6 +62,22 @@ internal static class NodeEvidenceReader
         }
     }
 
+    public static Task<ContactList> ReadContactsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
+    {
+        var filter = new TrafficFilter { Namespace = query.Namespaces.FirstOrDefault() };
+        try
+        {
+            var wanted = new TrafficQuery(query.Since, query.Until, filter) { Limit = TrafficQuery.MaxLimit };
+            var records = TrafficReader.Read(TrafficFile.Beside(journal), new NodeName("it"), wanted, cancellationToken).Records;
+            return Task.FromResult(new ContactList([.. records.Where(record => record.Flow.Source.Kind == TrafficEndKind.Pod && filter.Matches(record))]));
+        }
+        catch (JournalException)
+        {
+            // Missing flow records are reported with the attempts.
+            return Task.FromResult(new ContactList([]));
+        }
+    }
+
     public static async Task<ResolvedName> ReadNameAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var excerpt = await JournalExcerpt.ReadAsync(DnsHistory.Instance, journal, query.Since, query.Until, cancellationToken);

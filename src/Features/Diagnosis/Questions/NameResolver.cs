@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.CommandLine;
 using Fabric.FlowRecords;
 using Fabric.Messages;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
@@ -9,11 +10,6 @@ namespace Fabric.Diagnosis;
 internal sealed class NameResolver(EvidenceSource source)
 {
     private const int MaxAliases = 4;
-
-    /// <summary>Up to this number of nodes, all are asked for a name, which also finds the pods that a scale-down has removed.</summary>
-    private const int MaxNodesSearched = 32;
-
-    private bool IsLarge => source.IsLive && source.Nodes.Length > MaxNodesSearched;
 
     /// <exception cref="UnknownNameException">Nothing had the name.</exception>
     /// <exception cref="CommandException">It can't be a source.</exception>
@@ -41,7 +37,7 @@ internal sealed class NameResolver(EvidenceSource source)
             return service;
         var target = await TargetAsync(EndName.At(flow.RequestedAddress), flow.Service?.Port ?? flow.Port, []);
         var pod = target.Ends.LastOrDefault()?.Pod ?? (flow.Service is null && flow.Target.Pod is not null ? $"{flow.Target}" : null);
-        return target with { Name = pod is not null ? PodNames.WorkloadOf(pod) : AsParty(target.Service)?.Name ?? flow.Target.Domain ?? target.Name };
+        return target with { Name = pod is not null ? Workloads.OfPodName(pod) : AsParty(target.Service)?.Name ?? flow.Target.Domain ?? target.Name };
     }
 
     /// <returns>Null if the cluster has none, or Services are not recorded.</returns>
@@ -83,7 +79,7 @@ internal sealed class NameResolver(EvidenceSource source)
     }
 
     /// <summary>In a large cluster, a name's other meanings come before a deleted pod, which takes a request to every node.</summary>
-    private async Task<bool> IsNoCurrentPodAsync(EndName name) => IsLarge && name.Kind == EndKind.Any
+    private async Task<bool> IsNoCurrentPodAsync(EndName name) => source.IsLarge && name.Kind == EndKind.Any
         && await source.CurrentPodsAsync(name.Namespace) is { IsEmpty: false } pods && pods.All(pod => pod.Pod != $"{name.Namespace}/{name.Name}");
 
     private async Task<Party?> PodsAsync(EndName name, bool asksApi)
@@ -91,10 +87,14 @@ internal sealed class NameResolver(EvidenceSource source)
         var isPod = name.Kind is EndKind.Any or EndKind.Pod or EndKind.Domain;
         var key = $"{(isPod ? name.Namespace : name.Prefix)}/{name.Name}";
         // In deploy/web, the kind may also be the name of a namespace.
-        if (!isPod && (name.Prefix is null || IsLarge && (await source.CurrentPodsAsync(name.Prefix)).IsEmpty))
+        if (!isPod && (name.Prefix is null || source.IsLarge && (await source.CurrentPodsAsync(name.Prefix)).IsEmpty))
             return null;
-        ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && asksApi, pod => pod.Pod == key)).Where(pod => pod.Pod == key)];
-        return pods.IsEmpty ? null : new Party(key, pods) { IsPinged = name.Kind != EndKind.Pod };
+        var isHidden = source.Team?.Owns(key) == false;
+        ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && asksApi, IsNamed)).Where(IsNamed)];
+        return pods.IsEmpty ? null : new Party(pods[0].Pod!, pods) { IsPinged = name.Kind != EndKind.Pod && !isHidden };
+
+        // A team knows another namespace's pods by their workload.
+        bool IsNamed(ConnectionEnd pod) => pod.Pod == key || isHidden && pod.Pod == Workloads.OfPodName(key);
     }
 
     private async Task<Party?> WorkloadAsync(EndName name)
@@ -104,7 +104,8 @@ internal sealed class NameResolver(EvidenceSource source)
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, asksApi: true, Belongs)).Where(Belongs)];
         return pods.IsEmpty ? null : new Party($"{name}", pods);
 
-        bool Belongs(ConnectionEnd pod) => pod.Namespace == name.Namespace && PodNames.BelongsTo(pod.Pod!.Split('/')[1], name.Kind, name.Name);
+        bool Belongs(ConnectionEnd pod) => pod.Namespace == name.Namespace && pod.Pod!.Split('/')[1] is var own
+            && (source.IsHidden(name.Namespace) ? own == name.Name : PodNames.BelongsTo(own, name.Kind, name.Name));
     }
 
     /// <summary>Only the API knows the pods of silent nodes, those on the host network, and those that never started.</summary>
@@ -124,8 +125,8 @@ internal sealed class NameResolver(EvidenceSource source)
     /// </summary>
     private async Task<IEnumerable<NodeName>> NodesWithAsync(EndName name, Func<ConnectionEnd, bool> isWanted)
     {
-        var current = IsLarge ? (await source.CurrentPodsAsync(name.Namespace)).Where(isWanted).ToList() : [];
-        if (IsLarge && await source.FindPodsAsync(name.Namespace, name.Name) is [_, ..] indexed)
+        var current = source.IsLarge ? (await source.CurrentPodsAsync(name.Namespace)).Where(isWanted).ToList() : [];
+        if (source.IsLarge && await source.FindPodsAsync(name.Namespace, name.Name) is [_, ..] indexed)
             return indexed.Union(current.Select(pod => pod.Node).OfType<NodeName>()).Intersect(source.Nodes.Select(node => node.Name));
         return current.Count > 0 && current.TrueForAll(pod => pod.Period.From < source.Range.Since)
             ? current.Select(pod => pod.Node).OfType<NodeName>()
@@ -147,7 +148,10 @@ internal sealed class NameResolver(EvidenceSource source)
         var query = source.Range with { Addresses = [address], Port = port };
         var found = AsParty(await TimelineAsync(query))
             ?? AsParty(await TimelineAsync(owner is null ? query with { Port = null } : query with { Addresses = [] }));
-        return found is null ? null : found with { Address = address, Name = $"{found.Name} at {address}" };
+        if (found is null)
+            return null;
+        // For a team, another namespace's Service has its ClusterIP as its name.
+        return found with { Address = address, Name = found.Name.EndsWith($"/{address}", StringComparison.Ordinal) ? found.Name : $"{found.Name} at {address}" };
     }
 
     /// <summary>Follows a pod's search list: its own namespace, the other namespaces, and then the name as it is.</summary>
@@ -211,10 +215,17 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private async Task<UnknownNameException> UnknownAsync(EndName name)
     {
+        if (source.IsHidden(name.Namespace))
+        {
+            var own = source.Team!.Namespace;
+            return new UnknownNameException($"no connection between namespace {own} and {name} was recorded since {Wording.Time(source.Range.Since)}. "
+                + $"Check the name and --since. A DNS lookup may have failed before it: kubectl fabric why -n {own} lists all failures.");
+        }
+
         var pods = (await PodsInAsync(source.Nodes.Length <= ServiceRecorders.AllUpTo ? [] : [name.Namespace]))
             .Select(pod => pod.Pod).OfType<string>().ToList();
         var services = await TimelineAsync(name);
-        var known = pods.Select(PodNames.WorkloadOf).Concat(name.Kind is EndKind.Any or EndKind.Pod ? pods : [])
+        var known = pods.Select(Workloads.OfPodName).Concat(name.Kind is EndKind.Any or EndKind.Pod ? pods : [])
             .Concat((services?.Others ?? []).Concat(services?.Versions.Select(v => v.Service.Key) ?? [])
                 .Select(key => key.Replace("/", "/svc/", StringComparison.Ordinal)));
         var what = name.Kind switch

@@ -1,13 +1,11 @@
 using System.Text.RegularExpressions;
+using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
 /// <summary>Tells a pod's workload by the name that its controller generates. Every journal has the names, also of pods that are gone.</summary>
 internal static partial class PodNames
 {
-    /// <summary>Kubernetes generates suffixes and hashes without vowels, so that they form no words.</summary>
-    private const string Generated = "[bcdfghjklmnpqrstvwxz24-9]";
-
     /// <summary>A longer prefix is cut to this length before five random characters are appended.</summary>
     private const int MaxPrefix = 58, Suffix = 5;
 
@@ -17,7 +15,7 @@ internal static partial class PodNames
         if (kind != EndKind.StatefulSet && pod.Length == MaxPrefix + Suffix && Math.Min(MaxPrefix, prefix.Length) is var kept
             && pod.StartsWith(prefix[..kept], StringComparison.Ordinal) && Truncated().IsMatch(pod.AsSpan(kept)))
             return true;
-        return pod.StartsWith(prefix, StringComparison.Ordinal) && Ending().Match(pod, workload.Length) is { Success: true } end
+        return pod.StartsWith(prefix, StringComparison.Ordinal) && Workloads.PodSuffix().Match(pod, workload.Length) is { Success: true } end
             && end.Index == workload.Length && kind switch
             {
                 EndKind.Deployment => end.Groups["hash"].Success,
@@ -29,13 +27,6 @@ internal static partial class PodNames
             };
     }
 
-    /// <summary>A pod's name without its generated end.</summary>
-    public static string WorkloadOf(string pod) => Ending().Replace(pod, "");
-
-    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{Generated}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){Generated}{{5}}|\d+)\z",
-        RegexOptions.ExplicitCapture)]
-    private static partial Regex Ending();
-
-    [GeneratedRegex($@"\A({Generated}|\d){{5,15}}\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex($@"\A({Workloads.Generated}|\d){{5,15}}\z", RegexOptions.ExplicitCapture)]
     private static partial Regex Truncated();
 }

@@ -39,13 +39,15 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         return new AgentEvidence(agent, history, departed, known, range, cancellationToken);
     }
 
-    public override Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
-        history.SearchAsync(archive => archive.FindPodsAsync(ns, prefix, isPrefix: true, Cancellation));
-
-    public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) => _currentPods.GetOrAdd(ns, ListPodsAsync);
+    public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) =>
+        IsHidden(ns) ? base.CurrentPodsAsync(ns) : _currentPods.GetOrAdd(ns, ListPodsAsync);
 
     public override async Task<IpAddress[]> LookUpAsync(string name)
     {
+        // A team's question runs in a pod, whose resolver and search list would find other namespaces' Services.
+        if (Team is not null && name.Split('.').Contains("svc"))
+            return [];
+        name = Team is null ? name : $"{name}.";
         try
         {
             return [.. (await Dns.GetHostAddressesAsync(name, Cancellation).WaitAsync(s_shortTimeout, Cancellation)).Select(IpAddress.From)];
@@ -87,6 +89,9 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
             return await base.ReadAsync(node, route, query);
         }
     }
+
+    protected override Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) =>
+        history.SearchAsync(archive => archive.FindPodsAsync(ns, prefix, isPrefix: true, Cancellation));
 
     protected override async Task<string> FindJournalAsync(NodeName node) => await RestoreAsync(node) ?? known.GetValueOrDefault(node)
         ?? await FetchedJournals.FetchAsync(agent, node, PathOn(node, AdminPaths.Journal), Range.Since, _fetched.Value.FullName, Cancellation);

@@ -4,6 +4,7 @@ using Fabric.Actors;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
 using Fabric.Entities;
+using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -36,9 +37,13 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
 /// <param name="now">The time of the newest evidence.</param>
 internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now, CancellationToken cancellationToken)
 {
+    /// <summary>Up to this number of nodes, all are asked for a name, which also finds the pods that a scale-down has removed.</summary>
+    private const int MaxNodesSearched = 32;
+
     private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _answers = [];
     private readonly ConcurrentDictionary<NodeName, string> _missing = [], _failed = [];
     private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _ends = [];
+    private TeamEvidence? _team;
 
     public ImmutableArray<KnownNode> Nodes => nodes;
 
@@ -50,6 +55,12 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     /// <summary>Whether running agents answer.</summary>
     public virtual bool IsLive => false;
+
+    /// <summary>Null if the answer may show the whole cluster.</summary>
+    public TeamScope? Team => _team?.Scope;
+
+    /// <summary>Whether there are too many nodes to ask all for a name.</summary>
+    public bool IsLarge => IsLive && nodes.Length > MaxNodesSearched;
 
     public CancellationToken Cancellation => cancellationToken;
 
@@ -76,7 +87,21 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public DateTimeOffset? EndOf(NodeName node) => _ends.TryGetValue(node, out var end) ? end : null;
 
     /// <summary>The nodes that have had pods whose names begin with a prefix; null if only asking all of them can tell.</summary>
-    public virtual Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) => Task.FromResult<ImmutableArray<NodeName>?>(null);
+    public async Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
+        IsHidden(ns) ? [.. _team!.Contacts.Nodes] : await SearchIndexAsync(ns, prefix);
+
+    /// <summary>Whether the question is a team's, and this is another namespace.</summary>
+    public bool IsHidden(string ns) => Team is { } team && team.Namespace != ns;
+
+    /// <summary>Limits all evidence to what a team may see. Call it before anything is asked.</summary>
+    public async Task LimitToAsync(TeamScope team)
+    {
+        _team = new TeamEvidence(team, new TeamContacts([]));
+        var (query, flows) = (range with { Namespaces = [team.Namespace] }, new TeamFlows(team));
+        var answers = await NodeQuery.ForEachAsync(
+            await NodesOfAsync(team.Namespace), node => TryAsync(node, () => ReadAsync(node, EvidenceRoutes.Contacts, query)), Cancellation);
+        _team = new TeamEvidence(team, new TeamContacts([.. answers.SelectMany(answer => answer?.Records ?? []).Where(flows.Includes)]));
+    }
 
     /// <summary>Asks every node for its addresses. Until then, only those of the underlay are sure to be known.</summary>
     public async Task ReadAllAddressesAsync()
@@ -87,7 +112,8 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     /// <returns>Null if the node does not answer.</returns>
     public Task<T?> AskAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
-        where T : class => Once(node, $"{route.Path}?{query.ToQueryString()}", () => ReadAsync(node, route, query));
+        where T : class => Once(node, $"{route.Path}?{query.ToQueryString()}",
+            async () => _team is null ? await ReadAsync(node, route, query) : _team.Of(await ReadAsync(node, route, query), query));
 
     /// <summary>The answers of those nodes that give one.</summary>
     public async Task<Dictionary<NodeName, T>> AskAsync<T>(IEnumerable<NodeName> asked, EvidenceRoute<T> route, Func<NodeName, EvidenceQuery> query)
@@ -120,6 +146,9 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
             ? await Task.Run(() => route.ReadAsync(journal, query, Cancellation), Cancellation)
             : throw new HistoryException(_failed[node]);
 
+    /// <inheritdoc cref="FindPodsAsync"/>
+    protected virtual Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) => Task.FromResult<ImmutableArray<NodeName>?>(null);
+
     protected abstract Task<string> FindJournalAsync(NodeName node);
 
     /// <param name="isMember">Whether its pods may still run, so that the time after the end counts as missing.</param>
@@ -128,6 +157,14 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         _ends[node] = end;
         if (isMember)
             _missing.TryAdd(node, $"its agent does not answer, so only the time until {Wording.Time(end)} is known");
+    }
+
+    private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)
+    {
+        var all = nodes.Select(node => node.Name);
+        return IsLarge && await SearchIndexAsync(ns, "") is { } indexed
+            ? all.Intersect(indexed.Concat((await CurrentPodsAsync(ns)).Select(pod => pod.Node).OfType<NodeName>()))
+            : all;
     }
 
     private Task<T?> Once<T>(NodeName node, string request, Func<Task<T>> read)
@@ -142,7 +179,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            _missing[node] = _failed.GetOrAdd(node, e.Message.Split('\n')[0]);
+            _missing[node] = _failed.GetOrAdd(node, Team is null || e is CommandException ? e.Message.Split('\n')[0] : TeamScope.HiddenError);
             return null;
         }
     }

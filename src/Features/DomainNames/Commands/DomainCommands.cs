@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Fabric.CommandLine;
 using Fabric.CommandLine.Checks;
 using Fabric.CommandLine.Commands;
 using Fabric.CommandLine.Output;
@@ -27,10 +28,15 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
             (answer, parsed, output) => Write(answer, parsed.GetValue(of), parsed.GetValue(tree.Common.Verbose), output))
         {
             Select = (parsed, answer) => parsed.GetValue(of) is { } name ? answer with { Answers = [.. answer.Answers.Where(Selects(name))] } : answer,
+            OfNamespace = new NamespaceView<DomainsAnswer>("no matching DNS answer is recorded", OfTeam, answer => answer.Answers.IsEmpty),
         }.Make("domains", "Lists the DNS answers that this node's pods have received, and the rules that allow their names.");
         command.Add(of);
+        tree.AllowTeams(command, "--namespace", "--at", "--node", "--all-nodes");
         tree.Add(CommandGroup.State, command, "fabric domains", "fabric domains '*.example.org'", "fabric domains shop/web-0 --at 02:55");
     }
+
+    private static DomainsAnswer OfTeam(DomainsAnswer node, TeamScope team) => new(node.At, node.Node, node.Resolvers,
+        [.. node.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.MomentOf(node.AsOf));
 
     private static Func<DomainEntry, bool> Selects(string text)
     {

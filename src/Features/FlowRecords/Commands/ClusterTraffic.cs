@@ -30,6 +30,24 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
         Answered = answers.Count,
     };
 
+    /// <summary>Queries for a team or, if that is null, for a user who may see everything.</summary>
+    /// <inheritdoc cref="AskAsync"/>
+    public static async Task<ClusterTraffic> AskForAsync(
+        TeamScope? team, AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
+    {
+        if (team is null)
+            return await AskAsync(agent, only, query, cancellationToken, isLive);
+        // Whether a filter matches must not depend on hidden fields, so it applies to the team's own records.
+        var ofNamespace = query with
+        {
+            Since = team.StartOf(query.Since, query.Until ?? DateTimeOffset.UtcNow),
+            Filter = new TrafficFilter { Namespace = team.Namespace, Protocol = query.Filter.Protocol, Port = query.Filter.Port },
+        };
+        var all = await AskAsync(agent, only, ofNamespace, cancellationToken, isLive);
+        var records = new TeamFlows(team).Of(all.Records).Where((query.Filter with { Namespace = null }).Matches);
+        return new ClusterTraffic([.. records], all.LeftOut, all.Losses, all.Silent) { Gaps = all.Gaps, Answered = all.Answered };
+    }
+
     /// <summary>Queries all nodes, or the named one, through an agent.</summary>
     /// <param name="isLive">Whether only new traffic is wanted, which only running agents have.</param>
     /// <exception cref="CommandException">The agent does not answer, or no node does.</exception>

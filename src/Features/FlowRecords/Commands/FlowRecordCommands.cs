@@ -13,8 +13,10 @@ internal sealed class FlowRecordCommands : ICommandSource, IBundleFile
 
     public void AddTo(CommandTree tree)
     {
-        tree.Add(CommandGroup.Connections, new ObserveCommand(tree.Common).Make(), ObserveCommand.Examples);
-        var suggest = new SuggestCommand(tree.Common).Make();
+        var observe = tree.AllowTeams(new ObserveCommand(tree.Common).Make(),
+            ["--since", "--until", "--top", "--why", "--limit", "--node", "--all-nodes", .. TrafficFilter.Parameters.Select(name => $"--{name}")]);
+        tree.Add(CommandGroup.Connections, observe, ObserveCommand.Examples);
+        var suggest = tree.AllowTeams(new SuggestCommand(tree.Common).Make(), "--namespace", "--since", "--audit");
         tree.Root.Subcommands.Single(command => command.Name == "policy").Add(suggest);
         tree.SetExamples(suggest, SuggestCommand.Examples);
     }

@@ -88,14 +88,16 @@ internal sealed class ObserveCommand(CommonOptions common)
         var files = parsed.GetValue(_journals) ?? [];
         if (files.Length == 0 && since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
         {
-            await FollowAsync(
-                parsed, (from, token) => ClusterTraffic.AskAsync(agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
+            await FollowAsync(parsed, (from, token) =>
+                ClusterTraffic.AskForAsync(common.Team, agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
             return ExitCode.Ok;
         }
         var query = new TrafficQuery(since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1)), until, filter);
         using var offline = new OfflineTraffic();
         await offline.OpenAsync(files, cancellationToken);
-        var traffic = files.Length > 0 ? offline.Read(node, query, cancellationToken) : await ClusterTraffic.AskAsync(agent, node, query, cancellationToken);
+        var traffic = files.Length > 0
+            ? offline.Read(node, query, cancellationToken)
+            : await ClusterTraffic.AskForAsync(common.Team, agent, node, query, cancellationToken);
         if (parsed.GetValue(_why))
             return await ExplainAsync(parsed, traffic, [.. offline.Journals], cancellationToken);
         await using (var output = AnswerStream.Buffered())
@@ -158,7 +160,8 @@ internal sealed class ObserveCommand(CommonOptions common)
                 output.Write($"A node has masqueraded this client, so the target's policies see it as {address}.\n\n");
         }
         return await parsed.RootCommandResult.Command
-            .Parse([.. TrafficWords.Why(record), "-o", parsed.GetValue(common.Output)!, .. parsed.GetValue(common.Verbose) ? ["-v"] : Array.Empty<string>(),
+            .Parse([.. TrafficWords.Why(record, common.Team?.MaxRange), "-o", parsed.GetValue(common.Output)!,
+                .. parsed.GetValue(common.Verbose) ? ["-v"] : Array.Empty<string>(),
                 "--admin-socket", parsed.GetValue(common.AdminSocket)!, .. journals.SelectMany(path => new[] { "--journal", path })])
             .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, cancellationToken);
     }

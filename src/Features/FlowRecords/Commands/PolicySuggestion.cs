@@ -15,12 +15,13 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     /// <summary>If more external clients use one port, it counts as public, and the rule allows all addresses.</summary>
     public const int MaxAddresses = 1000;
 
-    private const string NamespaceLabel = "kubernetes.io/metadata.name";
+    private const string NamespaceLabel = "kubernetes.io/metadata.name", AllPods = "";
 
     /// <param name="isAudited">Whether the policies begin in audit mode.</param>
     /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
-    public static PolicySuggestion Of(
-        IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods, ServiceTranslation translation)
+    /// <param name="isForTeam">Whether other namespaces' labels are hidden, so that rules must select those namespaces as a whole.</param>
+    public static PolicySuggestion Of(IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods,
+        ServiceTranslation translation, bool isForTeam = false)
     {
         var notes = new SortedSet<string>(StringComparer.Ordinal);
         var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);
@@ -37,7 +38,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             else if (selectors.LabelsOf(side.Pod) is not { } labels)
                 notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by, or only ones that change between its pods");
             else
-                sides.Add(side with { Pod = side.Pod with { Labels = labels }, Peer = side.Peer with { Labels = selectors.LabelsOf(side.Peer) } });
+                sides.Add(side with { Pod = side.Pod with { Labels = labels }, Peer = side.Peer with { Labels = LabelsOfPeer(side.Peer) } });
         }
         var names = new HashSet<string>(StringComparer.Ordinal);
         ImmutableArray<JsonObject> policies =
@@ -46,6 +47,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
                 .Select(workload => Policy(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
         ];
         return new PolicySuggestion(policies, [.. notes]);
+
+        string? LabelsOfPeer(TrafficEnd peer) => isForTeam && peer.Namespace != ns ? AllPods : selectors.LabelsOf(peer);
     }
 
     public static string AuditCommand(string ns) => $"kubectl annotate namespace {ns} {Fabric.Policy.PolicyReader.Audit}=true";
@@ -155,6 +158,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
                 note($"the name of the pod at {pod.Address} is not known, so it is not allowed");
             else if (pod.Labels is null)
                 note($"{pod.WorkloadName} has no lasting label, so it is not allowed: give it one");
+            else if (pod.Labels == AllPods)
+                note($"for {pod.WorkloadName}, {PolicyRemedy.WarningFor(PolicyRemedy.AnyPodOf(pod.Namespace))}");
         }
         var pods = sides.Select(s => s.Peer).Where(end => end is { Namespace: not null, Labels: not null })
             .Select(end => new Peer(end.Namespace, end.Labels, null));
@@ -202,7 +207,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             var json = new JsonObject();
             if (Namespace != ownNamespace)
                 json["namespaceSelector"] = WorkloadSelectors.MatchLabels($"{NamespaceLabel}={Namespace}");
-            json["podSelector"] = select(Namespace!, Labels!);
+            if (Labels != AllPods)
+                json["podSelector"] = select(Namespace!, Labels!);
             return json;
         }
     }

@@ -40,11 +40,11 @@ internal sealed class SuggestCommand(CommonOptions common)
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var ns = parsed.GetValue(_namespace)!;
+        var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace)!;
         var query = new TrafficQuery(ObserveCommand.TimeOf(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
             { Limit = TrafficQuery.MaxLimit };
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        var traffic = await ClusterTraffic.AskAsync(agent, null, query, cancellationToken);
+        var traffic = await ClusterTraffic.AskForAsync(common.Team, agent, null, query, cancellationToken);
         var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
         var nodes = await AskNodesAsync(agent, members, cancellationToken);
         var gateways = members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1));
@@ -55,7 +55,8 @@ internal sealed class SuggestCommand(CommonOptions common)
                 ? await ClusterWideServicesAsync(agent, cancellationToken)
                 : [],
         };
-        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), nodes.SelectMany(node => node.Pods), translation);
+        var pods = nodes.SelectMany(node => node.Pods).Where(pod => common.Team is not { } team || pod.Namespace == ns && pod.First >= team.Since);
+        var suggestion = PolicySuggestion.Of(traffic.Records, ns, parsed.GetValue(_audit), pods, translation, isForTeam: common.Team is not null);
         await ObserveCommand.WarnAsync(traffic);
         foreach (var note in suggestion.Notes)
             await Console.Error.WriteLineAsync($"fabric: {note}");

@@ -56,13 +56,14 @@ internal static class TrafficWords
     }
 
     /// <summary>The arguments of the <c>fabric why</c> that explains a record's verdict at its own time.</summary>
-    public static string[] Why(TrafficRecord record)
+    public static string[] Why(TrafficRecord record, TimeSpan? maxRange = null)
     {
+        var lookBack = maxRange < s_lookBack ? maxRange.Value : s_lookBack;
         var (flow, (source, target)) = (record.Flow, Ends(record.Flow));
         return
         [
             "why", source, target, "--proto", flow.ProtocolName, .. flow.Port == 0 ? [] : new[] { "--port", Number(flow.Port) },
-            "--since", Rfc3339TimeConverter.Text(record.Last - s_lookBack), "--until", Rfc3339TimeConverter.Text(record.Last),
+            "--since", Rfc3339TimeConverter.Text(record.Last - lookBack), "--until", Rfc3339TimeConverter.Text(record.Last),
         ];
     }
 }

@@ -8,8 +8,6 @@ namespace Fabric.FlowRecords;
 /// <summary>A node's flow records of the last day as its policies saw them: the connections that passed, by addresses and port.</summary>
 public static class RecordedConnections
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromDays(1);
-
     /// <param name="isOpen">Whether a flow has a connection now.</param>
     /// <param name="isWanted">Selects the pods whose connections are wanted; null for all.</param>
     /// <param name="live">Null without a running agent.</param>
@@ -17,7 +15,7 @@ public static class RecordedConnections
     public static ConnectionsAnswer Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<RecordedPod, bool>? isWanted,
         AgentKnowledge? live, int limit, CancellationToken cancellationToken)
     {
-        var since = now - s_period;
+        var since = now - ConnectionsAnswer.Period;
         var traffic = TrafficReader.Read(path, node, new TrafficQuery(since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }, cancellationToken);
         var (stored, begins) = TrafficReader.ReadPods(path, since);
         var pods = WithPodsOfRecords(stored, traffic.Records, node);

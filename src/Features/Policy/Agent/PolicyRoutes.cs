@@ -24,7 +24,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
         new(PodIndexLine.Path, PodIndexAsync, "format") { ContentType = AdminRoute.JsonLines },
         new(PolicyPaths.Connections, ConnectionsAsync, "of", "most"),
-        new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace") { Method = HttpMethods.Post },
+        new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace", "teamSince") { Method = HttpMethods.Post, IsDryRun = true },
     ];
 
     internal PolicyFollower? Follower { get; init; }
@@ -118,7 +118,8 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             var changed = await PoliciesInAsync(request.Context, ns, request.Aborted);
             if (changed.IsEmpty && deleted.IsEmpty)
                 throw new PolicyTrialException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
-            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, request.Aborted), PolicyAnswerJson.Default.PolicyTestAnswer);
+            var team = request.TimeOf("teamSince", DateTimeOffset.MaxValue) is { } since ? new DryRunTeam(ns, since) : null;
+            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyAnswerJson.Default.PolicyTestAnswer);
         }
         catch (PolicyTrialException e)
         {

@@ -23,7 +23,9 @@ internal sealed class PoliciesCommand
             (past, _, _) => Task.FromResult(past.Policies()),
             (answer, parsed, output) => PolicyView.Write(answer, parsed.GetValue(_of), parsed.GetValue(common.Verbose), output))
         {
-            Select = (parsed, answer) => parsed.GetValue(_of) is { } name ? PolicySelection.Of(answer, name) : answer,
+            Select = (parsed, answer) => parsed.GetValue(_of) is { } name ? PolicySelection.Of(answer, Qualify(name, answer, parsed)) : answer,
+            OfNamespace = new NamespaceView<PoliciesAnswer>(
+                "no matching policy selects a pod", TeamPolicies.Of, answer => answer is { Pods: [], Faults: [], Audited: [] }),
         };
     }
 
@@ -37,9 +39,15 @@ internal sealed class PoliciesCommand
         return command;
     }
 
+    /// <summary>A plain name is in the question's namespace, unless a cluster-wide policy has it.</summary>
+    private string Qualify(string name, PoliciesAnswer answer, ParseResult parsed) =>
+        _state.TeamIn(parsed) is { } team && !name.Contains('/', StringComparison.Ordinal) && !answer.Rules.Any(rule => rule.Policy.IsCalled(name))
+            ? $"{team.Namespace}/{name}"
+            : name;
+
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (parsed.GetValue(_of) is not { } name || _state.IsOfThePast(parsed) || FetchedJournals.AreIn(parsed))
+        if (parsed.GetValue(_of) is not { } name || _state.IsOfThePast(parsed) || FetchedJournals.AreIn(parsed) || _state.TeamIn(parsed) is not null)
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
         var (_, answer) = await agent.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);

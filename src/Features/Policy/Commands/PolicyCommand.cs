@@ -26,10 +26,9 @@ internal sealed class PolicyCommand(CommonOptions common)
     public static Command Make(CommonOptions common, Action<Command, string[]> example) => new PolicyCommand(common).Make(example);
 
     /// <summary>Converts the arguments of <c>kubectl fabric policy test</c> into arguments for the agent's node, and reads the files locally.</summary>
-    /// <param name="defaultNamespace">Returns the namespace that kubectl apply would use.</param>
     /// <returns>The policies for standard input; null if the arguments stay unchanged, because they name no file or are invalid.</returns>
     /// <exception cref="CommandException">A file can't be read or is invalid.</exception>
-    public static async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace)
+    public static async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments)
     {
         var common = new CommonOptions();
         var policy = new PolicyCommand(common);
@@ -37,7 +36,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         var parsed = root.Parse(arguments);
         if (parsed.Errors.Count > 0 || parsed.GetValue(policy._files) is not { Length: > 0 } files)
             return null;
-        var ns = parsed.GetResult(policy._namespace) is { Implicit: false } ? parsed.GetValue(policy._namespace)! : await defaultNamespace();
+        var ns = parsed.GetValue(policy._namespace)!;
         var found = await PolicyFiles.ReadAsync(files, ns, CancellationToken.None);
         return (
             [
@@ -73,13 +72,15 @@ internal sealed class PolicyCommand(CommonOptions common)
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (names, deleted, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_deleted) ?? [], parsed.GetValue(_namespace)!);
+        var (names, deleted, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_deleted) ?? [], common.Team?.Namespace ?? parsed.GetValue(_namespace)!);
+        if (common.Team is not null && names is not ([] or ["-"]))
+            throw new CommandException(ExitCode.Usage, "the files were not sent: write all options after kubectl fabric policy test");
         if (names.Length == 0 && deleted.Length == 0)
             throw new CommandException(ExitCode.Usage, "name the policies: -f FILE, or --delete NAME");
         var files = await PolicyFiles.ReadAsync(names, ns, cancellationToken);
         // The agent always queries all nodes.
         using var agent = common.Connect(parsed, asksAll: true);
-        var (raw, answer) = await PolicyTestQuestion.AskAsync(agent, files, deleted, ns, cancellationToken);
+        var (raw, answer) = await PolicyTestQuestion.AskAsync(agent, files, deleted, ns, cancellationToken, common.Team);
         if (common.IsJson(parsed))
         {
             await using var stdout = new AnswerStream();
@@ -93,6 +94,8 @@ internal sealed class PolicyCommand(CommonOptions common)
         ProgressLine.End();
         foreach (var silent in answer.Silent)
             await Console.Error.WriteLineAsync($"fabric: connections of node {silent.Node} are missing: {silent.Error}");
+        if (answer.Departed is { } departed)
+            await Console.Error.WriteLineAsync($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
         return !answer.Cut.IsEmpty ? ExitCode.WouldCut : !answer.Silent.IsEmpty || answer.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

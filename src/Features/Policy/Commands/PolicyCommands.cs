@@ -13,13 +13,22 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
 
     public void AddTo(CommandTree tree)
     {
-        tree.Add(CommandGroup.State, PoliciesCommand.Make(tree.Common), "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
-            "fabric policies --at 02:55");
-        tree.Add(CommandGroup.Connections, PolicyCommand.Make(tree.Common, tree.SetExamples));
+        var policies = tree.AllowTeams(PoliciesCommand.Make(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
+        tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
+            "fabric policies --at 02:55", "fabric policies -n shop");
+        var policy = PolicyCommand.Make(tree.Common, tree.SetExamples);
+        tree.AllowTeams(policy.Subcommands.Single(), "--filename", "--delete", "--namespace");
+        tree.Add(CommandGroup.Connections, policy);
     }
 
-    public async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments, Func<Task<string>> defaultNamespace) =>
-        arguments is ["policy", "test", ..] ? await PolicyCommand.TakeFilesAsync(arguments, defaultNamespace) : null;
+    public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace) =>
+        arguments is ["policy", "test", ..] && PluginCommand.NamespaceIn(arguments) is null
+        && arguments.Any(word => word.StartsWith("-f", StringComparison.Ordinal) || word.StartsWith("--filename", StringComparison.Ordinal))
+            ? [.. arguments, "-n", await defaultNamespace()]
+            : arguments;
+
+    public async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments) =>
+        arguments is ["policy", "test", ..] ? await PolicyCommand.TakeFilesAsync(arguments) : null;
 
     public void WriteDetails(TraceAnswer trace, TextWriter output)
     {

@@ -1,6 +1,7 @@
 using System.Net.Http.Headers;
 using Fabric.CommandLine;
 using Fabric.CommandLine.Sources;
+using Fabric.Messages;
 
 namespace Fabric.Policy;
 
@@ -15,9 +16,11 @@ internal static class PolicyTestQuestion
     /// <returns>The agent's response, both raw and decoded.</returns>
     /// <exception cref="CommandException">No agent responded, or the response is an error.</exception>
     public static async Task<(byte[] Body, PolicyTestAnswer Answer)> AskAsync(
-        AgentClient agent, PolicyFiles files, IEnumerable<string> deleted, string ns, CancellationToken cancellationToken)
+        AgentClient agent, PolicyFiles files, IEnumerable<string> deleted, string ns, CancellationToken cancellationToken, TeamScope? team = null)
     {
         var query = string.Join('&', deleted.Select(d => $"delete={Uri.EscapeDataString(d)}").Prepend($"namespace={Uri.EscapeDataString(ns)}"));
+        if (team is not null)
+            query += $"&teamSince={Rfc3339TimeConverter.Text(team.Since)}";
         using var body = new ByteArrayContent(files.Policies.IsEmpty ? [] : files.ToJson());
         body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyAnswerJson.Default.PolicyTestAnswer, cancellationToken, s_within, body);

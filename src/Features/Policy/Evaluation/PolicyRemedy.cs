@@ -7,6 +7,14 @@ namespace Fabric.Policy;
 /// <remarks>It never advises extending a rule: a further port would be open to all the rule's peers, and a further peer would get all its ports.</remarks>
 public static class PolicyRemedy
 {
+    /// <summary>Stands for a peer whose labels the reader may not see. A rule for it selects its whole namespace.</summary>
+    public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.Parse(null), [], []);
+
+    /// <returns>Null unless the peer is from <see cref="AnyPodOf"/>.</returns>
+    public static string? WarningFor(PodInfo? peer) => peer is { Name: "" }
+        ? $"the rule allows all pods of namespace {peer.Namespace}: to narrow it, ask that namespace's team for a podSelector"
+        : null;
+
     /// <returns>Null if the connection is allowed.</returns>
     public static string? For(PolicyVerdict verdict)
     {
@@ -32,7 +40,7 @@ public static class PolicyRemedy
         if (!NeedsRule(verdict) || verdict.Service is not null)
             return For(verdict);
         return RuleFor(verdict, peer) is { } rule
-            ? $"add this {Names.Of(verdict.Direction)} rule to {Policy(verdict)}: {rule}"
+            ? $"add this {Names.Of(verdict.Direction)} rule to {Policy(verdict)}: {rule}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
             : $"give pod {peer!.Namespace}/{peer.Name} a label that a rule can select it by";
     }
 
@@ -75,17 +83,23 @@ public static class PolicyRemedy
     private static string? RuleFor(PolicyVerdict verdict, PodInfo? peer)
     {
         var selector = $"ipBlock: {{cidr: \"{new Cidr(PeerOf(verdict), PeerOf(verdict).Width)}\"}}";
-        if (peer is not null)
+        if (peer is { Name: "" })
+        {
+            selector = NamespaceSelector(peer);
+        }
+        else if (peer is not null)
         {
             if (Workloads.SelectorOf(peer.Labels) is not { } labels)
                 return null;
             selector = $"podSelector: {MatchLabels(labels)}";
             if (peer.Namespace != verdict.Pod.Namespace)
-                selector += $", namespaceSelector: {MatchLabels($"kubernetes.io/metadata.name={peer.Namespace}")}";
+                selector += $", {NamespaceSelector(peer)}";
         }
         var port = $"protocol: {PortRange.All(verdict.Connection.Protocol).ToString().ToUpperInvariant()}, port: {verdict.Connection.Port}";
         return $"{{{PeerField(verdict)}: [{{{selector}}}], ports: [{{{port}}}]}}";
     }
+
+    private static string NamespaceSelector(PodInfo peer) => $"namespaceSelector: {MatchLabels($"kubernetes.io/metadata.name={peer.Namespace}")}";
 
     private static bool NeedsRule(PolicyVerdict verdict) => verdict is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 };
 

@@ -18,6 +18,9 @@ public sealed record ConnectionsAnswer(
     ImmutableArray<RecordedPod> Pods,
     ImmutableArray<RecordedConnection> Connections)
 {
+    /// <summary>How far back the connections reach.</summary>
+    public static TimeSpan Period { get; } = TimeSpan.FromDays(1);
+
     /// <summary>The ranges of ClusterIPs; null if the node does not know them.</summary>
     public ImmutableArray<Cidr>? ServiceCidrs { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -27,6 +28,10 @@ public sealed record PolicyTestAnswer(
 {
     /// <summary>The connections whose verdict depends on a domain name that the records don't tell; null if there are none.</summary>
     public ImmutableArray<TestedConnection>? Undecided { get; init; }
+
+    /// <summary>The nodes that left the cluster in the last day, and whose connections are missing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<NodeName>? Departed { get; init; }
 }
 
 /// <param name="Deleted">Whether the test was for the deletion of this policy.</param>

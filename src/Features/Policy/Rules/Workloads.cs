@@ -6,6 +6,9 @@ namespace Fabric.Policy;
 /// <summary>Derives a pod's workload from the labels that Kubernetes' controllers give their pods.</summary>
 public static partial class Workloads
 {
+    /// <summary>Kubernetes generates suffixes and hashes without vowels, so that they form no words.</summary>
+    public const string Generated = "[bcdfghjklmnpqrstvwxz24-9]";
+
     /// <summary>Sets of labels that commonly identify a workload. The first set whose first label the pod has is used.</summary>
     private static readonly string[][] s_identifying =
     [
@@ -31,6 +34,13 @@ public static partial class Workloads
         // StatefulSets and DaemonSets.
         return labels.ContainsKey("controller-revision-hash") && pod.LastIndexOf('-') is > 0 and var dash ? pod[..dash] : pod;
     }
+
+    /// <summary>A pod's name without its generated end, for pods whose labels are unknown or hidden.</summary>
+    public static string OfPodName(string pod) => PodSuffix().Replace(pod, "");
+
+    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{Generated}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){Generated}{{5}}|\d+)\z",
+        RegexOptions.ExplicitCapture)]
+    public static partial Regex PodSuffix();
 
     /// <returns><c>KEY=VALUE,…</c>; null if the pod has no stable label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Archive;
 using Fabric.Archive.Agent;
@@ -63,7 +64,18 @@ public sealed class HistoryServerTests : IAsyncLifetime
         Assert.Contains("certificate", (await Assert.ThrowsAsync<ArchiveException>(() => SendAsync(ArchiveRoutes.Nodes))).Message, StringComparison.Ordinal);
 
         LabHistoryCertificates.Create(_folder.FullName);
-        Assert.Equal("""{"nodes":[]}""", Encoding.UTF8.GetString(await SendAsync(ArchiveRoutes.Nodes)));
+        Assert.Equal("""{"nodes":[],"hours":[]}""", Encoding.UTF8.GetString(await SendAsync(ArchiveRoutes.Nodes)));
+    }
+
+    [Fact]
+    public async Task The_list_of_nodes_has_the_hours_of_short_lived_ones()
+    {
+        var hour = SegmentId.HourOf(DateTimeOffset.UtcNow).AddHours(-3);
+        foreach (var segment in new[] { SegmentAt(hour.AddHours(-1)), SegmentAt(hour, "short"), SegmentAt(hour.AddHours(1)) })
+            await SendAsync(ArchiveRoutes.Segment, segment.Bytes);
+        var list = JsonSerializer.Deserialize(await SendAsync(ArchiveRoutes.Nodes), ArchiveJson.Default.NodeList)!;
+        Assert.Equal(["a", "short"], list.Nodes.Select(node => node.Value));
+        Assert.Equal(new NodeHours(new NodeName("short"), hour, hour), Assert.Single(list.Hours!.Value));
     }
 
     [Theory]
@@ -104,12 +116,12 @@ public sealed class HistoryServerTests : IAsyncLifetime
         Assert.InRange(refused, 1000, 1999);
     }
 
-    private static Segment SegmentAt(DateTimeOffset time)
+    private static Segment SegmentAt(DateTimeOffset time, string node = "a")
     {
         using var writer = new SegmentWriter();
         writer.Add("key", "value"u8);
         var from = SegmentId.HourOf(time);
-        return writer.Finish(new SegmentHeader(new SegmentId(new NodeName("a"), from, from, from.AddSeconds(1)),
+        return writer.Finish(new SegmentHeader(new SegmentId(new NodeName(node), from, from, from.AddSeconds(1)),
             new NodeIdentity("uid", [IpAddress.Parse("fd00::1")], [Cidr.Parse("10.244.1.0/24")]), [new("journal.db", 3, 7, 9)], false, ["pods/a/b"], [], []));
     }
 

@@ -4,21 +4,30 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The incidents' two nodes, with a history server on their underlay. One reaches it by IPv4, and the other by IPv6.</summary>
-public sealed class ArchiveLab : IncidentLab
+public class ArchiveLab : IncidentLab
 {
     private DirectoryInfo _folder = null!;
     private LabHistoryCertificates _certificates = null!;
 
     internal AgentProcess? History { get; private set; }
 
-    internal void StartHistory() => History = AgentProcess.Start(Underlay.Namespace, Path.Combine(_folder.FullName, "log"),
-        new Dictionary<string, string> { ["storage"] = Path.Combine(_folder.FullName, "storage"), ["tls-dir"] = _certificates.Server }, Shipped.HistoryServer);
+    internal string HistoryLog => Path.Combine(_folder.FullName, "log");
+
+    protected Dictionary<string, string> ServerOptions { get; } = [];
+
+    internal void StartHistory() => History = AgentProcess.Start(Underlay.Namespace, HistoryLog, ServerOptions, Shipped.HistoryServer);
 
     protected override void StartStore(LabUnderlay underlay)
     {
         base.StartStore(underlay);
         _folder = Directory.CreateTempSubdirectory("fab-t");
         _certificates = LabHistoryCertificates.Create(_folder.FullName);
+        (ServerOptions["storage"], ServerOptions["tls-dir"]) = (Path.Combine(_folder.FullName, "storage"), _certificates.Server);
+    }
+
+    protected override async Task PrepareAsync()
+    {
+        await base.PrepareAsync();
         StartHistory();
     }
 

@@ -1,3 +1,4 @@
+using Fabric.Archive;
 using Fabric.Lab;
 
 namespace Fabric.EndToEnd;
@@ -11,7 +12,7 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(2);
 
     [SkippableFact]
-    public Task The_charts_server_explains_a_denial_on_a_deleted_node() => lab.TestAsync(async () =>
+    public Task A_team_learns_the_cause_of_a_failure_whose_pods_and_node_are_gone() => lab.TestAsync(async () =>
     {
         var (manual, kept, doomed) = (lab.Manual, lab.Nodes[0].Name, lab.Nodes[1].Name);
         lab.Kubelets[0].Shell("mkdir -p /var/lib/fabric/volume");
@@ -25,10 +26,14 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
               local: {path: /var/lib/fabric/volume}
               nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [{{kept}}]}]}]} }
             """);
+        // The lab's API server runs on no node.
+        LabCommand.Run("ip", "route", "add", "10.96.0.0/16", "via", $"{lab.Nodes[0].Address}");
         manual.Run("guides/history-server.md", "Add the server");
         var certificate = ReadCertificate();
         manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values");
         Assert.Equal(certificate, ReadCertificate());
+        manual.Run("guides/teams.md", "Grant access");
+        var alice = lab.Cluster.KubeconfigFor("alice", isLocal: true);
 
         lab.Cluster.Apply("{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: lock, namespace: default}, spec: {podSelector: {}}}");
         var pods = await lab.PodsAsync("web", "db");
@@ -40,12 +45,17 @@ public sealed class KubeletArchiveTests(GuideLab lab) : IClassFixture<GuideLab>
         manual.Shell($"kubectl label node {kept} kept=yes");
         manual.Shell("helm upgrade fabric charts/fabric -n fabric-system --reset-then-reuse-values --set nodeSelector.kept=yes");
         lab.WaitForAgents();
-        manual.Shell($"kubectl delete node {doomed}; kubectl delete daemonset web db");
+        manual.Shell($"kubectl delete node {doomed}; kubectl delete daemonset web db; kubectl delete pod {client.Name} {server.Name} --force --ignore-not-found");
         LabWait.Until(() => Ask($"why {client.Name} {server.Name}:80").Contains("when its pod ended: NetworkPolicy default/lock denies it", StringComparison.Ordinal),
             "the archive has the cause", s_deadline);
 
+        // An unavailable APIService would block this for as long as the server is down.
+        manual.Shell("kubectl create namespace short; kubectl scale -n fabric-system deployment/fabric-history --replicas 0");
+        manual.Shell($"kubectl wait apiservice/{HistoryApi.ServiceName} --for=condition=Available=False --timeout=1m");
+        manual.Shell("kubectl delete namespace short --timeout=3m");
+
         string ReadCertificate() => manual.Shell("kubectl get secret -n fabric-system fabric-history-agent -o jsonpath={.data}");
 
-        string Ask(string question) => manual.Shell($"kubectl fabric --node {kept} {question} 2>&1 || true");
+        string Ask(string question) => manual.Shell($"kubectl fabric --kubeconfig {alice} {question} 2>&1 || true");
     });
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Fabric.CommandLine;
 using Fabric.Lab;
 using Xunit.Abstractions;
 
@@ -32,6 +33,7 @@ internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
         Assert.StartsWith("✗ ", text, StringComparison.Ordinal);
         Assert.All(phrases, phrase => Assert.Contains(phrase, text, StringComparison.Ordinal));
 
+        await TeamGetsAsync(cause);
         if (!IsExternal)
             await UntilAsync([], scene.TryAsync, "lists the cause for the namespace", answer => Lasting(answer).Any(i => $"{i["cause"]}" == cause));
         if (scene.HasBystander)
@@ -60,6 +62,15 @@ internal sealed class IncidentRun(Scene scene, ITestOutputHelper output)
 
     private static IEnumerable<JsonNode> Lasting(JsonNode answer) =>
         answer["incidents"]!.AsArray().OfType<JsonNode>().Where(incident => incident["to"] is null);
+
+    /// <summary>The namespace's team sees less of the evidence, and must be told the same cause.</summary>
+    private async Task TeamGetsAsync(string cause)
+    {
+        var start = FabricTool.StartInfo(scene.Near, ["why", .. scene.Question, "-o", "json"]);
+        start.Environment[TeamScope.Variable] = new TeamScope(scene.Ns, DateTimeOffset.UnixEpoch, TimeSpan.FromDays(1)).ToVariable();
+        var answer = (await FabricTool.RunAsync(start)).Json["diagnosis"]!;
+        Assert.True(Lasting(answer).Any(incident => $"{incident["cause"]}" == cause), $"the team is not told of {cause}: {answer}");
+    }
 
     private Task<ToolRun> AskAsync(string[] arguments) => FabricTool.RunAsync(scene.Near, ["why", .. arguments, "-n", scene.Ns]);
 

@@ -317,7 +317,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
         };
         var trials = new PolicyDryRun(
             api, new NodeName("node-a"), () => Task.FromResult<FollowedPolicies?>(followed), (_, _) => Task.FromResult(all), TimeProvider.System);
-        return await trials.TestAsync([.. policies.Select(p => PolicyManifest.Read(JsonDocument.Parse(p).RootElement, "shop")!)], [.. deleted], "shop",
+        return await trials.TestAsync([.. policies.Select(p => PolicyManifest.Read(JsonDocument.Parse(p).RootElement, "shop")!)], [.. deleted], "shop", null,
             default);
     }
 

@@ -17,7 +17,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="remoting">Null if other agents can't be queried.</param>
 internal sealed class ClusterConnections(
     NodeName node, EventLoop loop, PolicyFollower policies, Func<NodeState> state, Func<ClusterStatus> cluster, TimeProvider time,
-    IConnectionRecords? recorder = null, AgentRemoting? remoting = null)
+    IConnectionRecords? recorder = null, AgentRemoting? remoting = null, IArchivedConnections? archive = null)
 {
     /// <summary>The maximum number of concurrent requests.</summary>
     private const int Parallel = 16;
@@ -33,19 +33,15 @@ internal sealed class ClusterConnections(
     /// <param name="of">The pods whose connections are requested; empty for all pods.</param>
     public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(async () =>
     {
-        var namespaces = policies.Followed?.Namespaces;
         var answer = recorder is null
             ? new ConnectionsAnswer(time.GetUtcNow(), node, null, "its agent keeps no flow records: start it with --flow-records on", 0, [], [])
-            : await recorder.ReadConnectionsAsync(of.IsEmpty ? null : IsWanted, most, cancellationToken);
+            : await recorder.ReadConnectionsAsync(PodsIn(of), most, cancellationToken);
         return answer with { ServiceCidrs = state().Bridge.Configured?.ServiceCidrs };
-
-        bool IsWanted(RecordedPod pod) =>
-            of.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     });
 
     public async Task<ClusterRecords> ReadAllAsync(ImmutableArray<PodScope> of, CancellationToken cancellationToken)
     {
-        var (facts, now) = await loop.RunAsync(() => Task.FromResult((cluster(), state())));
+        var (facts, now, isWanted) = await loop.RunAsync(() => Task.FromResult((cluster(), state(), PodsIn(of))));
         var bridge = now.Bridge.Configured;
         // Pods keep running while their node's agent is stopped, so such a node must be reported.
         var others = facts.Members.Where(m => !m.IsFormer && m.Node != node && m.State != MemberState.Removed).ToArray();
@@ -63,6 +59,8 @@ internal sealed class ClusterConnections(
             else
                 silent.Add(fault!);
         }
+        if (archive is not null)
+            answers.AddRange(await archive.ReadAsync(answers.Select(a => a.Node).ToHashSet(), isWanted, most, cancellationToken));
         silent.AddRange(answers.Where(a => a.Fault is not null).Select(a => new FailedAgent(a.Node, a.Fault!)));
         var blocks = facts.Members.SelectMany(m => m.PodCidrs).Concat(bridge?.PodCidrs ?? []);
         return new ClusterRecords([.. answers], [.. silent.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
@@ -70,6 +68,11 @@ internal sealed class ClusterConnections(
         {
             ServiceCidrs = bridge?.ServiceCidrs ?? [],
             Nodes = PeerNodes.Of(now),
+            Departed =
+            [
+                .. facts.Members.Where(m => m.IsFormer && time.GetUtcNow() - m.Since < ConnectionsAnswer.Period).Select(m => m.Node)
+                    .Except(answers.Where(a => a.Fault is null).Select(a => a.Node)).Except(others.Select(m => m.Node).Append(node)).Order(),
+            ],
             Vteps = others.DistinctBy(m => m.Node).ToImmutableDictionary(m => m.Node, m => m.UnderlayAddresses).Add(node, OwnAddresses.Of(bridge)),
         };
 
@@ -95,6 +98,14 @@ internal sealed class ClusterConnections(
                 places.Release();
             }
         }
+    }
+
+    /// <summary>Call this on the event loop. The result, which is null for all pods, can be called on any thread.</summary>
+    private Func<RecordedPod, bool>? PodsIn(ImmutableArray<PodScope> scopes)
+    {
+        var namespaces = policies.Followed?.Namespaces;
+        return scopes.IsEmpty ? null : pod =>
+            scopes.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     }
 
     private async Task<ConnectionsAnswer> AskOneAsync(MemberView other, string question, CancellationToken cancellationToken)
@@ -125,6 +136,9 @@ internal sealed record ClusterRecords(
 {
     /// <summary>The address ranges of Services.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
+
+    /// <inheritdoc cref="PolicyTestAnswer.Departed"/>
+    public ImmutableArray<NodeName> Departed { get; init; } = [];
 
     /// <summary>The nodes as peers of rules.</summary>
     public ImmutableArray<PeerNode> Nodes { get; init; } = [];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
@@ -31,6 +32,9 @@ internal sealed record DryRunConnection(
 
     /// <summary>Whether the source's DNS answers are known to have been recorded, so that a target without a name had none.</summary>
     public required bool WereAnswersRead { get; init; }
+
+    /// <summary>Null if the result may show both ends.</summary>
+    public DryRunTeam? Team { get; init; }
 
     /// <returns>Null if the change makes no difference.</returns>
     public DryRunResult? Compare(PolicyEvaluator before, PolicyEvaluator after) => (Refusal(before, Domains), Refusal(after, Domains)) switch
@@ -68,13 +72,13 @@ internal sealed record DryRunConnection(
     private string? RemedyFor(PolicyEvaluator evaluator, PolicyVerdict refusal, ImmutableArray<string> names)
     {
         if (refusal.Direction == PolicyDirection.Ingress)
-            return PolicyRemedy.ForPeer(refusal, Source?.Pod);
+            return PolicyRemedy.ForPeer(refusal, PeerOf(Source));
         var requested = Requested(evaluator).Where(c => c.Target == ResolvedAddress);
         if (!names.IsEmpty && refusal.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
             return PolicyRemedy.ForDomains(evaluator.Evaluate(refusal.Pod, PolicyDirection.Egress, named), names) ?? refusal.Remedy;
         return refusal is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(refusal.Connection.Target)
             ? PolicyRemedy.ForLoadBalancer(refusal)
-            : PolicyRemedy.ForPeer(refusal, HostServices.Contains(refusal.Connection) ? null : Target?.Pod);
+            : PolicyRemedy.ForPeer(refusal, HostServices.Contains(refusal.Connection) ? null : PeerOf(Target));
     }
 
     /// <summary>Why the connection is not allowed; null if it is.</summary>
@@ -93,8 +97,15 @@ internal sealed record DryRunConnection(
         end is not null && evaluator.State.Pods.GetValueOrDefault(PodPolicies.KeyOf(end.Pod.Namespace, end.Pod.Name, Network)) is { } policies
         && new ServiceEvaluator(evaluator, Node).Evaluate(policies, direction, leg) is { IsAllowed: false } verdict ? verdict : null;
 
+    private bool IsHidden(ClusterPods.Holder end) => Team is not null && end.Pod.Namespace != Team.Namespace;
+
+    private PodInfo? PeerOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? PolicyRemedy.AnyPodOf(end.Pod.Namespace) : end?.Pod;
+
+    /// <summary>A deleted pod's name is followed by a remark.</summary>
+    private string? NameOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? Workloads.OfPodName(end.Name.Split(' ')[0]) : end?.Name;
+
     private DryRunResult Result(DryRunEffect effect, PolicyVerdict by, string reason, string? remedy) => new(effect, new TestedConnection(
-        Source?.Name ?? $"{Connection.Source}", Connection.Source, Target?.Name ?? Domains.FirstOrDefault() ?? $"{Connection.Target}", Connection.Target,
+        NameOf(Source) ?? $"{Connection.Source}", Connection.Source, NameOf(Target) ?? Domains.FirstOrDefault() ?? $"{Connection.Target}", Connection.Target,
         Network, Connection.Service, First, Last, IsOpen, reason, by.Rule is { } rule ? [rule.Policy] : by.Isolating, by.Rule?.Part, remedy));
 }
 

@@ -1,3 +1,5 @@
+using Fabric.Messages;
+
 namespace Fabric.Policy.Agent;
 
 /// <summary>The connections that this node has recorded. Another feature registers it; without one, policies can't be tested.</summary>
@@ -6,4 +8,13 @@ public interface IConnectionRecords
     /// <summary>Call this on the event loop.</summary>
     /// <param name="isWanted">Selects the pods whose connections are returned; null for all.</param>
     Task<ConnectionsAnswer> ReadConnectionsAsync(Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
+}
+
+/// <summary>The connections of nodes whose agents don't answer, from a feature that keeps them elsewhere. Can be called on any thread.</summary>
+public interface IArchivedConnections
+{
+    /// <param name="answered">The nodes that are not needed.</param>
+    /// <param name="isWanted">Selects the pods whose connections are returned; null for all.</param>
+    /// <returns>An answer for each other node that can be read.</returns>
+    Task<List<ConnectionsAnswer>> ReadAsync(IReadOnlySet<NodeName> answered, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
 }

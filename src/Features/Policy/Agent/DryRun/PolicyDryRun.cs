@@ -17,12 +17,13 @@ internal sealed class PolicyDryRun(
     private readonly SemaphoreSlim _turn = new(1);
 
     public async Task<PolicyTestAnswer> TestAsync(
-        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken)
+        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
+        team?.DemandOwn(changed);
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            return await TestInTurnAsync(changed, deleted, ns, cancellationToken);
+            return await TestInTurnAsync(changed, deleted, ns, team, cancellationToken);
         }
         finally
         {
@@ -31,15 +32,17 @@ internal sealed class PolicyDryRun(
     }
 
     private async Task<PolicyTestAnswer> TestInTurnAsync(
-        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, CancellationToken cancellationToken)
+        ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
         var known = await followed() ?? throw new PolicyTrialException("the cluster's policies have not been read yet; fabric status says why");
-        var gone = deleted.Select(name => Find(known.Policies, name, ns)).ToHashSet();
+        var visible = team is null ? known.Policies : known.Policies.RemoveAll(policy => policy.Ref.Namespace != team.Namespace);
+        var gone = deleted.Select(name => Find(visible, name, ns)).ToHashSet();
         // As with kubectl apply, the last policy with a name wins. In audit mode it would cut nothing, so it is tested as enforced.
         var @new = changed.GroupBy(p => p.Ref).ToDictionary(p => p.Key, p => p.Last() with { IsAudited = false });
         var old = known.Policies.Where(p => gone.Contains(p.Ref) || @new.ContainsKey(p.Ref)).ToArray();
         ImmutableArray<PodScope> scopes = [.. old.Concat(@new.Values).Select(p => p.Subject).OfType<PodScope>().Distinct()];
         var seen = await connections(scopes, cancellationToken);
+        seen = team?.Limit(seen) ?? seen;
         ClusterPods pods;
         try
         {
@@ -49,7 +52,7 @@ internal sealed class PolicyDryRun(
         {
             throw new PolicyTrialException($"the cluster's pods can't be read: {e.Message}", e);
         }
-        var recorded = Ends(seen, pods, scopes).ToArray();
+        var recorded = Ends(seen, pods, scopes).Select(connection => connection with { Team = team }).ToArray();
         var selected = pods.Selected(scopes).ToArray();
         var subjects = recorded.SelectMany(c => new[] { c.Source?.Pod, c.Target?.Pod }).OfType<PodInfo>().Concat(selected).Distinct().ToArray();
         var now = pods.Compile(known.Policies, subjects, seen.Nodes);
@@ -66,6 +69,7 @@ internal sealed class PolicyDryRun(
             seen.Answers.Any(a => a.Since is null) ? null : seen.Answers.Max(a => a.Since), [.. effects[DryRunEffect.Cut]], [.. effects[DryRunEffect.Allowed]],
             [.. Opened(selected, now, then)])
         {
+            Departed = seen.Departed.IsEmpty ? null : seen.Departed,
             Undecided = effects.Contains(DryRunEffect.Undecided) ? [.. effects[DryRunEffect.Undecided]] : null,
         };
 

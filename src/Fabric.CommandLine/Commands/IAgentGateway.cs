@@ -1,0 +1,55 @@
+using System.CommandLine;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Commands;
+
+/// <summary>A feature through which users run <c>kubectl fabric</c> without the right to exec into an agent's pod.</summary>
+public interface IAgentGateway : IContribution
+{
+    /// <returns>The exit code; null if the user has no rights there either.</returns>
+    Task<int?> RunAsync(PluginCommand command);
+}
+
+/// <summary>One call of <c>kubectl fabric</c>.</summary>
+/// <param name="Node">The node that was named before the command; null for any.</param>
+/// <param name="RunLocallyAsync">Runs a command line in this process.</param>
+public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Arguments, Func<string[], Task<int>> RunLocallyAsync)
+{
+    private Task<string>? _namespace;
+
+    /// <summary>The value of <c>-n</c> among arguments; null if there is none.</summary>
+    public static string? NamespaceIn(string[] arguments)
+    {
+        var option = new Option<string[]>("--namespace", "-n");
+        return new Command("fabric") { option }.Parse(arguments).GetResult(option)?.Tokens.LastOrDefault()?.Value;
+    }
+
+    /// <summary>The namespace of kubectl's context, which kubectl apply takes for objects that name none.</summary>
+    public Task<string> DefaultNamespaceAsync() => _namespace ??= ReadNamespaceAsync();
+
+    /// <summary>The arguments, with what the command needs to know of kubectl's context.</summary>
+    public async Task<string[]> WithContextAsync()
+    {
+        var arguments = Arguments;
+        foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
+            arguments = await feature.AddContextAsync(arguments, DefaultNamespaceAsync);
+        return arguments;
+    }
+
+    /// <summary>The arguments and standard input for another machine, which lacks this one's files.</summary>
+    public async Task<(string[] Arguments, byte[]? Input)> PackAsync()
+    {
+        var arguments = await WithContextAsync();
+        foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
+        {
+            if (await feature.TakeFilesAsync(arguments) is { } taken)
+                return taken;
+        }
+
+        return (arguments, null);
+    }
+
+    private async Task<string> ReadNamespaceAsync() =>
+        await Kubectl.TryAsync(["config", "view", "--minify", "-o", "jsonpath={..namespace}"], CancellationToken.None) is (0, var output, _)
+        && output.Trim() is { Length: > 0 } ns ? ns : "default";
+}

@@ -1,0 +1,58 @@
+using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine.Commands;
+
+/// <summary>Makes a <see cref="StateCommand{T}"/> show one namespace on all nodes.</summary>
+/// <param name="Nothing">Printed if no node has anything to show. "in namespace NAME" follows.</param>
+/// <param name="Build">Makes the team's answer from a node's.</param>
+public sealed record NamespaceView<T>(string Nothing, Func<T, TeamScope, T> Build, Predicate<T> IsEmpty);
+
+/// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>
+internal sealed class NamespaceState<T>(AgentClient agent, string path, JsonTypeInfo<T> json, Func<PastAnswers, Task<T>> past)
+{
+    /// <summary>Above this number of nodes, only those are asked that the archive's index names. It lacks the last few seconds.</summary>
+    private const int MaxNodesAsked = 32;
+
+    /// <summary>Whether the state of a node could not be read. That has been reported on standard error.</summary>
+    public bool IsIncomplete { get; private set; }
+
+    /// <param name="only">Null for all nodes.</param>
+    /// <param name="at">Null for the present.</param>
+    public async Task<IEnumerable<(NodeName Node, T Answer)>> ReadAsync(string ns, NodeName? only, DateTimeOffset? at, CancellationToken cancellationToken)
+    {
+        using var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(at ?? DateTimeOffset.UtcNow, at), cancellationToken);
+        var nodes = only is { } named ? [named] : await history.ListNodesAsync();
+        if (nodes.Length > MaxNodesAsked
+            && await history.SearchAsync(archive => archive.FindPodsAsync(ns, "", isPrefix: true, cancellationToken)) is [_, ..] indexed)
+            nodes = [.. nodes.Intersect(indexed)];
+        var answers = await NodeQuery.ForEachAsync(nodes, node => ReadNodeAsync(history, node, at, cancellationToken), cancellationToken);
+        FetchedJournals.ReportGaps(history.Gaps);
+        return nodes.Zip(answers).Where(read => read.Second is not null).Select(read => (read.First, read.Second!));
+    }
+
+    private async Task<T?> ReadNodeAsync(ClusterHistory history, NodeName node, DateTimeOffset? at, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (at is not null && await history.RestoreAsync(node) is { } restored)
+            {
+                FetchedJournals.ReportGaps(restored.JournalGaps, node);
+                await using var journal = await NodeHistory.OpenAsync(restored.Journal, cancellationToken);
+                return await past(await PastAnswers.AtAsync(journal, new EventBound(null, at), cancellationToken));
+            }
+
+            var request = at is { } time ? $"{path}?at={Rfc3339TimeConverter.Text(time)}" : path;
+            return (await agent.GetAsync(node == history.Members.Node ? request : AgentClient.On(node, request), json, cancellationToken)).Answer;
+        }
+        catch (CommandException e)
+        {
+            IsIncomplete = true;
+            ProgressLine.Interrupt($"fabric: node {node} is missing in this answer: {e.Message}");
+            return default;
+        }
+    }
+}

@@ -1,0 +1,53 @@
+using System.Globalization;
+using Fabric.CommandLine.Output;
+using Fabric.Messages;
+
+namespace Fabric.CommandLine;
+
+/// <summary>What a user with rights in one namespace may see. A server sets it for the command that it runs on that user's behalf.</summary>
+/// <param name="Since">The namespace's creation. Earlier history belongs to a predecessor with the same name.</param>
+/// <param name="MaxRange">The longest time that one question may cover.</param>
+public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan MaxRange)
+{
+    public const string Variable = "FABRIC_TEAM";
+
+    /// <summary>The file in the command's temporary folder that gets the errors which the team must not read.</summary>
+    public const string ErrorFile = "errors.log";
+
+    /// <summary>Stands for an error whose text may quote another namespace's data.</summary>
+    public const string HiddenError = "its history can't be read; the cluster's administrators can see why";
+
+    /// <summary>A relative time is parsed a moment before the range is checked.</summary>
+    private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(1);
+
+    /// <returns>Null if this process may show the whole cluster.</returns>
+    /// <exception cref="CommandException">The variable is invalid.</exception>
+    public static TeamScope? FromEnvironment() => Environment.GetEnvironmentVariable(Variable)?.Split(',') switch
+    {
+        null => null,
+        [{ Length: > 0 } ns, var since, var range] when DateTimeOffset.TryParse(since, CultureInfo.InvariantCulture, out var created)
+            && TimeSpan.TryParse(range, CultureInfo.InvariantCulture, out var max) => new TeamScope(ns, created, max),
+        _ => throw new CommandException(ExitCode.Usage, $"the environment variable {Variable} is invalid: unset it"),
+    };
+
+    /// <summary>The value of <see cref="Variable"/>.</summary>
+    public string ToVariable() => $"{Namespace},{Since:O},{MaxRange:c}";
+
+    /// <summary>Whether the object NAMESPACE/NAME is the team's.</summary>
+    public bool Owns(string? key) => key?.StartsWith($"{Namespace}/", StringComparison.Ordinal) == true;
+
+    /// <summary>The moment of an answer, without the name of an event that could not be read.</summary>
+    public static AsOfAnswer? MomentOf(AsOfAnswer? asOf) => asOf is null ? null
+        : new AsOfAnswer(asOf.Time, asOf.Ordering, asOf.Journal, asOf.Gap, asOf.StoppedAt is null ? null : "an event of a newer version");
+
+    /// <summary>The start of the part of a time range that the team may see.</summary>
+    /// <exception cref="CommandException">The range is too long, or ends before the namespace was created.</exception>
+    public DateTimeOffset StartOf(DateTimeOffset since, DateTimeOffset until)
+    {
+        if (until - since > MaxRange + s_tolerance)
+            throw new CommandException(ExitCode.Usage, $"a question may cover at most {Words.Duration(MaxRange)}: choose a later --since, or add --until");
+        if (until < Since)
+            throw new CommandException(ExitCode.Usage, $"namespace {Namespace} was created at {Rfc3339TimeConverter.Text(Since)}: ask about a later time");
+        return since > Since ? since : Since;
+    }
+}

@@ -1,0 +1,107 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Net.Sockets;
+using Fabric.Archive;
+using Fabric.Messages;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
+/// <remarks>Any agent can answer for any node. The one on the server's own node comes first, and otherwise one that has just uploaded.</remarks>
+internal sealed partial class AgentProxy(ServerOptions server, UserOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
+{
+    /// <summary>An agent accepts 64.</summary>
+    private const int MaxConnections = 48;
+
+    private static readonly TimeSpan s_handshakeTimeout = TimeSpan.FromSeconds(5), s_idleTimeout = TimeSpan.FromSeconds(10);
+
+    private HttpMessageInvoker? _http;
+
+    /// <summary>Connections are short-lived, so that few outlast a node that dies.</summary>
+    private HttpMessageInvoker Http => LazyInitializer.EnsureInitialized(ref _http, () => new HttpMessageInvoker(new SocketsHttpHandler
+    {
+        ConnectCallback = (_, token) => ConnectAsync(token), MaxConnectionsPerServer = MaxConnections, PooledConnectionIdleTimeout = s_idleTimeout,
+        UseProxy = false, UseCookies = false, AllowAutoRedirect = false,
+    }));
+
+    /// <summary>The node of an agent that answers.</summary>
+    /// <exception cref="ArchiveException">There is none.</exception>
+    public async Task<NodeName> ChooseNodeAsync(CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, UrlOf(AdminPaths.Status));
+        using var response = await SendAsync(request, hidesErrors: true, cancellationToken);
+        return (await response.Content.ReadFromJsonAsync(AdminJson.Default.StatusAnswer, cancellationToken))!.Node;
+    }
+
+    /// <param name="path">NODE, and then the segments of an admin route.</param>
+    /// <param name="hidesErrors">Whether a team will read the agent's errors, which may quote any namespace's data.</param>
+    /// <exception cref="ArchiveException">No agent answers, or its error is hidden.</exception>
+    public async Task ForwardAsync(HttpContext context, string[] path, bool hidesErrors, CancellationToken cancellationToken)
+    {
+        var incoming = context.Request;
+        incoming.Path = new PathString($"/{string.Join('/', path[1..])}");
+        if (HttpMethods.IsGet(incoming.Method) && incoming.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Segments or ArchiveRoutes.Segment or ArchiveRoutes.Index)
+        {
+            await archive.HandleAsync(context, hidesErrors);
+            return;
+        }
+
+        using var request = new HttpRequestMessage(HttpMethod.Parse(incoming.Method), UrlOf(incoming.Path + incoming.QueryString));
+        request.Headers.Add(HistoryApi.NodeHeader, Uri.EscapeDataString(path[0]));
+        request.Content = HttpMethods.IsPost(incoming.Method) ? new StreamContent(incoming.Body) : null;
+        using var response = await SendAsync(request, hidesErrors, cancellationToken);
+        (context.Response.StatusCode, context.Response.ContentType) = ((int)response.StatusCode, response.Content.Headers.ContentType?.ToString());
+        await response.Content.CopyToAsync(context.Response.Body, cancellationToken);
+    }
+
+    public void Dispose() => _http?.Dispose();
+
+    private static string UrlOf(string path) => $"https://{ArchiveTls.AgentName}{path}";
+
+    private async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, bool hidesErrors, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage response;
+        try
+        {
+            response = await Http.SendAsync(request, cancellationToken);
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            throw new ArchiveException(HttpStatusCode.ServiceUnavailable,
+                $"the history server reaches no agent at port {options.Agent.Port}; tell the cluster's administrators: {ArchiveTls.ReasonOf(e)}", e);
+        }
+
+        // An error about a parameter repeats only the user's own input.
+        if (!hidesErrors || response.IsSuccessStatusCode || response.StatusCode == HttpStatusCode.BadRequest)
+            return response;
+        using (response)
+        {
+            AgentFailed(request.RequestUri!.AbsolutePath, (await response.Content.ReadAsStringAsync(cancellationToken)).Trim());
+            throw new ArchiveException(response.StatusCode, response.StatusCode == HttpStatusCode.NotFound
+                ? "its agent has no history of that time"
+                : "the agent is down or can't answer this; the history server's log has the reason");
+        }
+    }
+
+    private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
+    {
+        List<string> hosts = [.. archive.LastUploaders.Select(address => $"{address}").Prepend($"{options.Agent.Address}").Distinct()];
+        for (var i = 0; ; i++)
+        {
+            try
+            {
+                var address = new DnsEndPoint(hosts[i], options.Agent.Port);
+                return await ArchiveTls.ConnectAsync(address, server.TlsFolder, ArchiveTls.AgentName, s_handshakeTimeout, cancellationToken);
+            }
+            catch (Exception e) when (e is SocketException or IOException or OperationCanceledException && i + 1 < hosts.Count)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    [LoggerMessage(1, LogLevel.Warning, "an agent did not answer {Path} for a team: {Error}")]
+    private partial void AgentFailed(string path, string error);
+}

@@ -1,0 +1,116 @@
+using System.Text;
+using System.Text.Json.Serialization;
+using Fabric.Archive;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Keeps the server's APIService registered, and follows the API server's settings for it.</summary>
+/// <remarks>The agents' leader deletes an unavailable APIService, so it can't be an object of the chart.</remarks>
+internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions options, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log)
+    : BackgroundService
+{
+    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Each registration that the API server can't reach delays the deletion of namespaces.</summary>
+    private readonly Backoff _backoff = new(TimeSpan.FromSeconds(40), TimeSpan.FromMinutes(30));
+
+    private volatile FrontProxy? _frontProxy;
+    private DateTimeOffset _notBefore;
+    private string? _fault = "";
+
+    /// <summary>Null until it has been read.</summary>
+    public FrontProxy? FrontProxy => _frontProxy;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await ReconcileAsync(stoppingToken);
+            }
+            catch (Exception e) when (e is KubernetesException or IOException or UnauthorizedAccessException)
+            {
+                Report(e.Message);
+            }
+
+            await Task.Delay(s_interval, time, stoppingToken);
+        }
+    }
+
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
+    {
+        _frontProxy = await FrontProxy.ReadAsync(api, cancellationToken);
+        var authority = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(options.TlsFolder, "ca.crt"), cancellationToken));
+        var service = await ApiServiceObject.FindAsync(api, cancellationToken);
+        if (service is null ? time.GetUtcNow() >= _notBefore : service.Spec?.CaBundle != authority)
+        {
+            await RegisterAsync(authority, cancellationToken);
+            _notBefore = time.GetUtcNow() + _backoff.Next();
+        }
+        else if (service?.Available is { Status: "True" })
+        {
+            _backoff.Reset();
+            _notBefore = default;
+            Report(null);
+        }
+        else if (service?.Available is { } condition)
+        {
+            Report($"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}");
+        }
+    }
+
+    /// <summary>Its owner is one of the chart's objects, so Kubernetes deletes it when the server is uninstalled.</summary>
+    private async Task RegisterAsync(string authority, CancellationToken cancellationToken)
+    {
+        var (kind, name) = (ClusterRoleObject.Resource, ArchiveTls.ServerName);
+        var owner = await api.GetAsync(kind, null, name, cancellationToken);
+        var manifest = $$"""
+            apiVersion: {{ApiServiceObject.Resource.ApiVersion}}
+            kind: APIService
+            metadata:
+              name: {{HistoryApi.ServiceName}}
+              ownerReferences: [{apiVersion: {{kind.ApiVersion}}, kind: {{kind.Kind}}, name: {{name}}, uid: "{{owner.Metadata.Uid}}"}]
+            spec:
+              group: {{HistoryApi.Group}}
+              version: {{HistoryApi.Version}}
+              groupPriorityMinimum: 100
+              versionPriority: 100
+              service: {namespace: {{KubernetesPlace.DefaultNamespace}}, name: {{name}}, port: {{HistoryApi.Port}} }
+              caBundle: "{{authority}}"
+            """;
+        await api.PatchAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName,
+            new ApiPatch.Apply(Encoding.UTF8.GetBytes(manifest), name, Force: true), null, cancellationToken);
+    }
+
+    private void Report(string? fault)
+    {
+        metrics.SetApiAvailable(fault is null);
+        if (fault is null && _fault is not null)
+            Available();
+        else if (fault is not null && fault != _fault)
+            Unavailable(fault);
+        _fault = fault;
+    }
+
+    [LoggerMessage(1, LogLevel.Information, "users can ask through the API server")]
+    private partial void Available();
+
+    [LoggerMessage(2, LogLevel.Warning, "users can't ask: {Reason}")]
+    private partial void Unavailable(string reason);
+}
+
+/// <summary>A ClusterRole, of which only the uid is read.</summary>
+internal sealed record ClusterRoleObject(ObjectMeta Metadata) : IApiObject
+{
+    public static ResourceKind<ClusterRoleObject> Resource { get; } =
+        new("rbac.authorization.k8s.io", "v1", "ClusterRole", "clusterroles", IsNamespaced: false, ClusterRoleJson.Default.ClusterRoleObject);
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(ClusterRoleObject))]
+internal sealed partial class ClusterRoleJson : JsonSerializerContext;

@@ -1,0 +1,33 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Fabric.Archive;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Logs each question with its user, before it is answered. Values are JSON strings, so that a user can't forge a line.</summary>
+internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> log)
+{
+    /// <param name="ns">Null for the whole cluster.</param>
+    public void Asked(string user, string? ns, IEnumerable<string> words)
+    {
+        metrics.UserAsked(isTeam: ns is not null);
+        var (quotedUser, scope, question) = (Quote(user), Quote(ns ?? "*"), string.Join(',', words.Select(Quote)));
+        LogAsked(quotedUser, scope, question);
+    }
+
+    /// <inheritdoc cref="Asked"/>
+    public void Refused(string user, string? ns, ArchiveException refusal)
+    {
+        metrics.UserRefused((int)refusal.Status);
+        LogRefused(Quote(user), Quote(ns ?? "*"), Quote(refusal.Message));
+    }
+
+    private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
+
+    [LoggerMessage(1, LogLevel.Information, "user={User} namespace={Namespace} question=[{Question}]")]
+    private partial void LogAsked(string user, string @namespace, string question);
+
+    [LoggerMessage(2, LogLevel.Warning, "user={User} namespace={Namespace} refused={Reason}")]
+    private partial void LogRefused(string user, string @namespace, string reason);
+}

@@ -1,0 +1,119 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Net;
+using Fabric.Archive;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
+using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Runs a team's question as a process of the command <c>fabric</c>, within limits for its memory, time and output. Thread-safe.</summary>
+/// <remarks>So no question has a second implementation, and none can stop the uploads.</remarks>
+internal sealed partial class QuestionRunner(UserOptions options, TimeProvider time, ILogger<QuestionRunner> log) : IDisposable
+{
+    private const int MaxHeapBytes = 384 << 20, MaxOutputBytes = 32 << 20, ChunkBytes = 32 << 10;
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-questions-");
+
+    /// <summary>Where the commands read the agents. Only the server's user can open it.</summary>
+    public string Socket => Path.Combine(_folder.FullName, "agents.sock");
+
+    /// <param name="node">The one whose agent the command asks first.</param>
+    /// <returns>The command's exit code.</returns>
+    /// <exception cref="ArchiveException">A limit is reached, or the command can't be started.</exception>
+    public async Task<int> RunAsync(Question question, TeamScope team, NodeName node, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(s_timeout, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var folder = _folder.CreateSubdirectory($"{Guid.NewGuid():n}");
+        try
+        {
+            using var process = Process.Start(StartInfo(question, team, node, folder.FullName))!;
+            return await RelayAsync(process, question.Input ?? [], send, stop.Token);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw new ArchiveException(HttpStatusCode.GatewayTimeout, $"a question ends after {s_timeout.TotalMinutes:0} minutes: ask again, or about a shorter time");
+        }
+        catch (Win32Exception e)
+        {
+            throw new ArchiveException(HttpStatusCode.InternalServerError, $"the history server can't start {options.Program}: {e.Message}", e);
+        }
+        finally
+        {
+            if (Path.Combine(folder.FullName, TeamScope.ErrorFile) is var errors && File.Exists(errors))
+                CommandFailed(team.Namespace, await File.ReadAllTextAsync(errors, CancellationToken.None));
+            folder.Delete(recursive: true);
+        }
+    }
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private static async Task<int> RelayAsync(Process process, byte[] input, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+    {
+        using var turn = new SemaphoreSlim(1);
+        var sentBytes = 0L;
+        // That also ends a write to a process that does not read.
+        await using var kill = cancellationToken.Register(process.Kill);
+        try
+        {
+            await Task.WhenAll(CopyAsync(process.StandardOutput, bytes => new AnswerPart(Output: bytes)),
+                CopyAsync(process.StandardError, bytes => new AnswerPart(Error: bytes)), Kubectl.WriteAsync(process, input));
+        }
+        finally
+        {
+            await process.WaitForExitAsync(CancellationToken.None);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        return process.ExitCode;
+
+        async Task CopyAsync(StreamReader from, Func<byte[], AnswerPart> partOf)
+        {
+            var buffer = new byte[ChunkBytes];
+            while (await from.BaseStream.ReadAsync(buffer, cancellationToken) is > 0 and var count)
+            {
+                await turn.WaitAsync(cancellationToken);
+                try
+                {
+                    if ((sentBytes += count) > MaxOutputBytes)
+                        throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"the answer is cut at {MaxOutputBytes >> 20} MiB: use a filter or --limit");
+                    await send(partOf(buffer[..count]), cancellationToken);
+                }
+                catch
+                {
+                    process.Kill();
+                    throw;
+                }
+                finally
+                {
+                    turn.Release();
+                }
+            }
+        }
+    }
+
+    private ProcessStartInfo StartInfo(Question question, TeamScope team, NodeName node, string folder)
+    {
+        var start = new ProcessStartInfo(options.Program, question.Arguments)
+        {
+            WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        };
+        // The server's environment has the storage's credentials.
+        foreach (var name in start.Environment.Keys.Where(name => !name.StartsWith("DOTNET_", StringComparison.Ordinal)).ToList())
+            start.Environment.Remove(name);
+        start.Environment[TeamScope.Variable] = team.ToVariable();
+        start.Environment[CommonOptions.SocketVariable] = AgentClient.AddressBehind(Socket, node.Value);
+        start.Environment["TMPDIR"] = folder;
+        start.Environment["DOTNET_GCHeapHardLimit"] = $"{MaxHeapBytes:x}";
+        return start;
+    }
+
+    [LoggerMessage(1, LogLevel.Warning, "a question about namespace {Namespace} failed: {Error}")]
+    private partial void CommandFailed(string @namespace, string error);
+}

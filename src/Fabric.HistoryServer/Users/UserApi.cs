@@ -1,0 +1,140 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Fabric.Archive;
+using Fabric.CommandLine;
+using Fabric.Kubernetes;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Hosting;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Serves <see cref="HistoryApi"/> to the API server, which has authenticated the user.</summary>
+internal sealed class UserApi(ApiRegistration registration, UserAuthorizer authorizer, UserQuotas quotas, AgentProxy agents, QuestionRunner runner,
+    AuditLog audit, IKubernetesApi api, QuestionLimits limits, IHostApplicationLifetime lifetime)
+{
+    private const int MaxArgumentsLength = 16 << 10;
+
+    /// <summary>Nothing can be listed or deleted, so Kubernetes' controllers leave these resources alone.</summary>
+    private const string Discovery = $$"""
+        {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": "{{HistoryApi.Group}}/{{HistoryApi.Version}}", "resources": [
+          {"name": "agents", "singularName": "agent", "namespaced": false, "kind": "Agent", "verbs": []},
+          {"name": "agents/proxy", "singularName": "", "namespaced": false, "kind": "Agent", "verbs": ["create", "get"]},
+          {"name": "questions", "singularName": "question", "namespaced": true, "kind": "Question", "verbs": []},
+          {"name": "questions/proxy", "singularName": "", "namespaced": true, "kind": "Question", "verbs": ["create"]}]}
+        """;
+
+    public Task HandleAsync(HttpContext context)
+    {
+        var request = context.Request;
+        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = Question.MaxBytes;
+        var path = request.Path.StartsWithSegments(HistoryApi.Root, StringComparison.Ordinal, out var rest) ? rest.Value!.Split('/')[1..] : null;
+        switch (request.Method, path)
+        {
+            case ("GET", []):
+                context.Response.ContentType = "application/json";
+                return context.Response.WriteAsync(Discovery, context.RequestAborted);
+            case ("POST", ["namespaces", [_, ..] ns, HistoryApi.Questions, "new", HistoryApi.Subresource]):
+                return ServeAsync(context, HistoryApi.ToAsk(ns), (user, token) => AnswerAsync(context, user, ns, token));
+            case ("GET" or "POST", [HistoryApi.Agents, var node, HistoryApi.Subresource, .. var route]):
+                return ServeAsync(context, HistoryApi.ToReadAgents(request.Method == "GET" ? "get" : "create"), (user, token) =>
+                {
+                    audit.Asked(user, null, [request.Method, node, $"/{string.Join('/', route)}{request.QueryString}"]);
+                    return agents.ForwardAsync(context, [node, .. route], hidesErrors: false, token);
+                });
+            default:
+                return ArchiveApi.RefuseAsync(context, new ArchiveException(HttpStatusCode.NotFound, "the history server has no such route: use kubectl fabric"));
+        }
+    }
+
+    /// <summary>Serves the socket of the commands that answer teams.</summary>
+    public async Task HandleCommandAsync(HttpContext context)
+    {
+        try
+        {
+            await agents.ForwardAsync(context, context.Request.Path.Value!.Split('/')[1..], hidesErrors: true, context.RequestAborted);
+        }
+        catch (ArchiveException e)
+        {
+            await ArchiveApi.RefuseAsync(context, e);
+        }
+    }
+
+    private static async Task SendAsync(HttpResponse response, AnswerPart part, CancellationToken cancellationToken) =>
+        await response.Body.WriteAsync((byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.AnswerPart), (byte)'\n'], cancellationToken);
+
+    private static async Task<Question> ReadQuestionAsync(HttpRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var question = await JsonSerializer.DeserializeAsync(request.Body, HistoryApiJson.Default.Question, cancellationToken);
+            if (question is not { Arguments.IsDefault: false } || question.Arguments.Any(word => word?.Contains('\0', StringComparison.Ordinal) != false))
+                throw new JsonException("arguments must be a list of strings");
+            return question.Arguments.Sum(word => word.Length + 1) <= MaxArgumentsLength
+                ? question
+                : throw new ArchiveException(HttpStatusCode.BadRequest, $"the command line has more than {MaxArgumentsLength} characters: shorten it");
+        }
+        catch (JsonException e)
+        {
+            throw new ArchiveException(HttpStatusCode.BadRequest, $"the question is invalid; ask with kubectl fabric: {e.Message}", e);
+        }
+        catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, Question.TooLarge, e);
+        }
+    }
+
+    private async Task ServeAsync(HttpContext context, ResourceAccess access, Func<string, CancellationToken, Task> serve)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+        var review = registration.FrontProxy!.UserOf(context.Request.Headers);
+        try
+        {
+            var user = review?.User ?? throw new ArchiveException(HttpStatusCode.Unauthorized, "the API server has named no user");
+            await quotas.RunAsync(user, access.Namespace,
+                () => authorizer.RunAsync(review with { ResourceAttributes = access }, token => serve(user, token), stop.Token), stop.Token);
+        }
+        catch (Exception e) when (e is ArchiveException or KubernetesException)
+        {
+            var refusal = e as ArchiveException ?? new ArchiveException(HttpStatusCode.ServiceUnavailable, $"your rights can't be checked; try again: {e.Message}");
+            audit.Refused(review?.User ?? "", access.Namespace, refusal);
+            if (!context.Response.HasStarted || access.Namespace is null)
+            {
+                await ArchiveApi.RefuseAsync(context, refusal);
+                return;
+            }
+
+            await SendAsync(context.Response, new AnswerPart(Error: Encoding.UTF8.GetBytes($"fabric: {refusal.Message}\n")), stop.Token);
+            await SendAsync(context.Response, new AnswerPart(ExitCode: ExitCode.Unreachable), stop.Token);
+        }
+        catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
+        {
+            // The user or the agent has gone, and the answer must not look complete.
+            context.Abort();
+        }
+    }
+
+    private async Task AnswerAsync(HttpContext context, string user, string ns, CancellationToken cancellationToken)
+    {
+        var question = await ReadQuestionAsync(context.Request, cancellationToken);
+        audit.Asked(user, ns, question.Arguments);
+        var team = new TeamScope(ns, await CreationOfAsync(ns, cancellationToken), limits.Range);
+        var node = await agents.ChooseNodeAsync(cancellationToken);
+        context.Response.ContentType = "application/x-ndjson";
+        var exitCode = await runner.RunAsync(question, team, node, (part, token) => SendAsync(context.Response, part, token), cancellationToken);
+        await SendAsync(context.Response, new AnswerPart(ExitCode: exitCode), cancellationToken);
+    }
+
+    private async Task<DateTimeOffset> CreationOfAsync(string ns, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await api.GetAsync(NamespaceObject.Resource, null, ns, cancellationToken)).Metadata.CreationTimestamp!.Value;
+        }
+        catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
+        {
+            throw new ArchiveException(HttpStatusCode.NotFound, $"there is no namespace {ns}: name another with -n", e);
+        }
+    }
+}

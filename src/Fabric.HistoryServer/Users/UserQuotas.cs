@@ -1,0 +1,68 @@
+using System.Net;
+using System.Threading.RateLimiting;
+using Fabric.Archive;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>Keeps one user or namespace from taking the server, or the agents behind it, from the others. Thread-safe.</summary>
+internal sealed class UserQuotas(QuestionLimits limits) : IDisposable
+{
+    /// <summary>A pipe from <c>policy suggest</c> to <c>policy test</c> beside a live <c>observe</c>.</summary>
+    private const int QuestionsPerUser = 3;
+
+    /// <summary>One command sends 16 requests at a time, and a few to each of up to 5,000 nodes.</summary>
+    private const int ReadsPerUser = 16, QueuedReads = 200, ReadsPerMinute = 30_000;
+
+    private readonly Quota[] _questions =
+    [
+        Rate(limits.PerMinute, $"you may ask {limits.PerMinute} questions a minute: wait a moment"),
+        Parallel(caller => caller.User, QuestionsPerUser, 0, $"you may run {QuestionsPerUser} questions at a time: end one"),
+        // A team can make any number of users, as service accounts.
+        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0, "too many questions about this namespace are running: try again"),
+        Parallel(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
+    ];
+
+    private readonly Quota[] _reads =
+    [
+        Rate(ReadsPerMinute, $"your commands may send {ReadsPerMinute} requests a minute: wait a moment"),
+        Parallel(caller => caller.User, ReadsPerUser, QueuedReads, "you are running too many commands at a time: end one"),
+    ];
+
+    /// <param name="ns">Null for a request to an agent.</param>
+    /// <exception cref="ArchiveException">A limit is reached.</exception>
+    public async Task RunAsync(string user, string? ns, Func<Task> work, CancellationToken cancellationToken)
+    {
+        var leases = new List<RateLimitLease>();
+        try
+        {
+            foreach (var quota in ns is null ? _reads : _questions)
+            {
+                leases.Add(await quota.Limiter.AcquireAsync(new Caller(user, ns ?? ""), 1, cancellationToken));
+                if (!leases[^1].IsAcquired)
+                    throw new ArchiveException(HttpStatusCode.TooManyRequests, quota.Refusal);
+            }
+
+            await work();
+        }
+        finally
+        {
+            leases.ForEach(lease => lease.Dispose());
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var quota in _questions.Concat(_reads))
+            quota.Limiter.Dispose();
+    }
+
+    private static Quota Rate(int perMinute, string refusal) => new(refusal, PartitionedRateLimiter.Create((Caller caller) =>
+        RateLimitPartition.GetFixedWindowLimiter(caller.User, _ => new() { PermitLimit = perMinute, Window = TimeSpan.FromMinutes(1) })));
+
+    private static Quota Parallel(Func<Caller, string> keyOf, int running, int queued, string refusal) => new(refusal, PartitionedRateLimiter.Create(
+        (Caller caller) => RateLimitPartition.GetConcurrencyLimiter(keyOf(caller), _ => new() { PermitLimit = running, QueueLimit = queued })));
+
+    private sealed record Caller(string User, string Namespace);
+
+    private sealed record Quota(string Refusal, PartitionedRateLimiter<Caller> Limiter);
+}

@@ -1,0 +1,47 @@
+using Fabric.Agent.Base;
+using Fabric.Datapath;
+using Fabric.Kubernetes;
+
+namespace Fabric.Archive.Agent;
+
+/// <summary>Deletes the history server's APIService while that is unavailable. The server registers it again when it is back.</summary>
+/// <remarks>Kubernetes deletes no namespace while any APIService is unavailable, and a server whose node has died can't withdraw its own.</remarks>
+internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, AgentLog log) : IAgentPart
+{
+    /// <summary>A new server has the time between so many checks to become ready.</summary>
+    private const int MaxFailedChecks = 3;
+
+    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);
+
+    private int _failedChecks;
+    private string? _fault;
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await Task.Delay(s_interval, time, cancellationToken);
+            try
+            {
+                await CheckAsync(cancellationToken);
+            }
+            catch (KubernetesException e)
+            {
+                if (!e.IsTransient && _fault != e.Message)
+                    log.Warn($"the history server's APIService can't be checked, and may block the deletion of namespaces: {e.Message}");
+                _fault = e.Message;
+            }
+        }
+    }
+
+    private async Task CheckAsync(CancellationToken cancellationToken)
+    {
+        var service = isLeader() ? await ApiServiceObject.FindAsync(api, cancellationToken) : null;
+        _failedChecks = service is { Available.Status: "False" } ? _failedChecks + 1 : 0;
+        if (_failedChecks < MaxFailedChecks)
+            return;
+        await api.DeleteAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName, new DeletePreconditions(service!.Metadata.Uid), cancellationToken);
+        _failedChecks = 0;
+        log.Warn($"deleted the unavailable APIService {HistoryApi.ServiceName}; check the history server: {service.Available!.Message}");
+    }
+}

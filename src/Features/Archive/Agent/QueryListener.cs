@@ -1,0 +1,45 @@
+using Fabric.Agent.Base;
+using Fabric.Agent.Endpoints;
+using Fabric.CommandLine.Sources;
+using Fabric.Datapath;
+using Fabric.Messages;
+using Microsoft.AspNetCore.Http;
+
+namespace Fabric.Archive.Agent;
+
+/// <summary>Lets the history server read the agents on its users' behalf.</summary>
+internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeProvider time, AgentLog log) : IAgentPart, IReadOnlyListener
+{
+    private readonly TaskCompletionSource<RequestDelegate> _admin = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public void Serve(RequestDelegate handler) => _admin.SetResult(handler);
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(TimeSpan.FromMinutes(5));
+        while (true)
+        {
+            try
+            {
+                await using var socket = await Task.Run(() => HttpSocket.ListenAsync(options.QueryAddress!,
+                    () => ArchiveTls.ForListener(options.TlsFolder, ArchiveTls.ServerName), HandleAsync, cancellationToken), cancellationToken);
+                await Task.Delay(Timeout.Infinite, cancellationToken);
+            }
+            catch (HttpSocketException e)
+            {
+                // The pod network must not depend on it.
+                log.Warn($"the history server can't ask this agent; free the port, or change --history-query-address: {e.Message}");
+                await Task.Delay(backoff.Next(), time, cancellationToken);
+            }
+        }
+    }
+
+    private async Task HandleAsync(HttpContext context)
+    {
+        var request = context.Request;
+        if (NodeName.TryParse($"{request.Headers[HistoryApi.NodeHeader]}", null, out var asked) && asked != node && HttpMethods.IsGet(request.Method)
+            && request.Path.StartsWithSegments("/v1") && RemoteQuestions.Parse(request.Path.Value!) is null)
+            request.Path = new PathString(AgentClient.On(asked, request.Path.Value!));
+        await (await _admin.Task)(context);
+    }
+}

@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Archive;
+
+/// <summary>The API that the history server adds to Kubernetes for users (docs/decisions/0045-access-for-teams.md).</summary>
+public static class HistoryApi
+{
+    public const string Group = "history.fabric.cni.dev", Version = "v1alpha1", Root = $"/apis/{Group}/{Version}", ServiceName = $"{Version}.{Group}";
+
+    /// <summary>The API server lets a request for this subresource run longer than a minute.</summary>
+    public const string Subresource = "proxy";
+
+    public const string Questions = "questions", Agents = "agents";
+
+    /// <summary>In place of a node's name: whichever agent the server reaches.</summary>
+    public const string AnyAgent = "-";
+
+    /// <summary>Tells an agent on which node's behalf it answers.</summary>
+    public const string NodeHeader = "Fabric-Node";
+
+    /// <summary>The server's port for the API server, and the agents' for the server.</summary>
+    public const int Port = 9447, AgentPort = 9448;
+
+    /// <summary>Takes a <see cref="Question"/>, and returns <see cref="AnswerPart"/>s as NDJSON.</summary>
+    public static string QuestionPath(string ns) => $"{Root}/namespaces/{Uri.EscapeDataString(ns)}/{Questions}/new/{Subresource}";
+
+    /// <summary>Below it are those of a node's admin routes that change nothing.</summary>
+    public static string AgentPath(string node) => $"{Root}/{Agents}/{node}/{Subresource}";
+
+    public static ResourceAccess ToAsk(string ns) => new("create", Group, Questions, Subresource, "new", ns);
+
+    public static ResourceAccess ToReadAgents(string verb) => new(verb, Group, Agents, Subresource);
+}
+
+/// <summary>A team's command line.</summary>
+/// <param name="Input">Its standard input.</param>
+public sealed record Question(ImmutableArray<string> Arguments, byte[]? Input = null)
+{
+    /// <summary>Of its JSON.</summary>
+    public const int MaxBytes = 2 << 20;
+
+    public const string TooLarge = "a question may have at most 2 MiB: test fewer policies at once";
+}
+
+/// <summary>A piece of a command's output. The last one has only the exit code.</summary>
+public sealed record AnswerPart(byte[]? Output = null, byte[]? Error = null, int? ExitCode = null);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(Question))]
+[JsonSerializable(typeof(AnswerPart))]
+[JsonSerializable(typeof(AccessReviewObject))]
+[JsonSerializable(typeof(ApiServiceObject))]
+public sealed partial class HistoryApiJson : JsonSerializerContext;

@@ -1,0 +1,128 @@
+using System.Net.Http.Json;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Fabric.CommandLine;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Archive;
+
+/// <summary>
+/// <c>kubectl fabric</c> through the history server. A user who may see the whole cluster runs the command here, on the agents' data. A team's runs on
+/// the server, and only its output comes back.
+/// </summary>
+internal sealed class HistoryGateway : IAgentGateway
+{
+    public async Task<int?> RunAsync(PluginCommand command)
+    {
+        using var interrupt = new CancellationTokenSource();
+        using var proxy = new KubectlProxy();
+        // A signal must not leave kubectl running.
+        using PosixSignalRegistration onInterrupt = CancelOn(PosixSignal.SIGINT, interrupt), onTerminate = CancelOn(PosixSignal.SIGTERM, interrupt);
+        await proxy.StartAsync(command.Kubectl, interrupt.Token);
+
+        if (await IsAllowedAsync(proxy, HistoryApi.ToReadAgents("get"), interrupt.Token))
+            return await RunForClusterAsync(proxy, command, interrupt.Token);
+        var candidates = await NamespacesOfAsync(command);
+        foreach (var ns in candidates)
+        {
+            if (await IsAllowedAsync(proxy, HistoryApi.ToAsk(ns), interrupt.Token))
+                return await AskAsync(proxy, command, ns, interrupt.Token);
+        }
+
+        await Console.Error.WriteLineAsync($"fabric: you have no right to ask about namespace {candidates[0]}. Name yours with -n, or ask an administrator "
+            + "for the role fabric-namespace-viewer, which comes with the history server.");
+        return null;
+    }
+
+    private static PosixSignalRegistration CancelOn(PosixSignal signal, CancellationTokenSource source) => PosixSignalRegistration.Create(signal, context =>
+    {
+        // A second signal ends the process at once.
+        context.Cancel = !source.IsCancellationRequested;
+        source.Cancel();
+    });
+
+    /// <summary>The one of <c>-n</c>; otherwise that of kubectl's context, and then those of names such as <c>shop/web</c>.</summary>
+    private static async Task<string[]> NamespacesOfAsync(PluginCommand command)
+    {
+        if (PluginCommand.NamespaceIn(command.Arguments) is { } named)
+            return [named];
+        var prefixes = command.Arguments.Select(word => word.Split('/')).Where(parts => parts is [[not '-', ..], _, ..]).Select(parts => parts[0]);
+        return [.. prefixes.Prepend(await command.DefaultNamespaceAsync()).Distinct()];
+    }
+
+    private static async Task<bool> IsAllowedAsync(KubectlProxy proxy, ResourceAccess access, CancellationToken cancellationToken)
+    {
+        var json = HistoryApiJson.Default.AccessReviewObject;
+        using var api = new AgentClient(proxy.AddressOf(AccessReviewObject.SelfPath));
+        using var review = JsonContent.Create(new AccessReviewObject(new ObjectMeta(), new AccessReviewSpec(access)), json);
+        return (await api.PostAsync("", json, cancellationToken, body: review)).Answer.Status is { Allowed: true };
+    }
+
+    private static async Task DemandServerAsync(KubectlProxy proxy, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var api = new AgentClient(proxy.AddressOf(HistoryApi.Root));
+            await api.GetBytesAsync("", cancellationToken);
+        }
+        catch (CommandException e)
+        {
+            throw new CommandException(ExitCode.Unreachable, "the history server, which answers your questions, is down or can't be reached by the API server. "
+                + $"Try again, or tell the cluster's administrators: {e.Message}", e);
+        }
+    }
+
+    private static async Task<int> RunForClusterAsync(KubectlProxy proxy, PluginCommand command, CancellationToken cancellationToken)
+    {
+        await DemandServerAsync(proxy, cancellationToken);
+        // Each replica uses another agent, and a command needs the same node for all its requests.
+        using var any = new AgentClient(proxy.AddressOf(HistoryApi.AgentPath(HistoryApi.AnyAgent)));
+        var node = command.Node is { } named
+            ? CommonOptions.ParseNode(named)
+            : (await any.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken)).Answer.Node;
+        if (command.Node is null)
+            await Console.Error.WriteLineAsync(AgentPods.Chosen(node.Value));
+        return await command.RunLocallyAsync(["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.WithContextAsync()]);
+    }
+
+    private static async Task<int> AskAsync(KubectlProxy proxy, PluginCommand command, string ns, CancellationToken cancellationToken)
+    {
+        await DemandServerAsync(proxy, cancellationToken);
+        var (arguments, input) = await command.PackAsync();
+        var question = new Question(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(question, HistoryApiJson.Default.Question);
+        if (bytes.Length > Question.MaxBytes)
+            throw new CommandException(ExitCode.Usage, Question.TooLarge);
+
+        using var server = new AgentClient(proxy.AddressOf(HistoryApi.QuestionPath(ns)));
+        using var body = new ByteArrayContent(bytes);
+        await using Stream output = new AnswerStream(), errors = Console.OpenStandardError();
+        ProgressLine.Begin();
+        try
+        {
+            await foreach (var line in server.GetLinesAsync("", cancellationToken, body))
+            {
+                var part = AgentClient.Read(line, HistoryApiJson.Default.AnswerPart);
+                if (part.ExitCode is { } exitCode)
+                    return exitCode;
+                await output.WriteAsync(part.Output, cancellationToken);
+                await errors.WriteAsync(part.Error, cancellationToken);
+            }
+
+            throw new CommandException(ExitCode.Unreachable, "the history server stopped before its answer was complete: try again");
+        }
+        catch (CommandException e) when (e.ExitCode == ExitCode.Wrong)
+        {
+            // That code would say that a connection fails.
+            throw new CommandException(ExitCode.Unreachable, e.Message, e);
+        }
+        finally
+        {
+            ProgressLine.End();
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using Fabric.FlowRecords;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The pods and Services that a team's pods have had connections with in the time range. For the team, no others exist.</summary>
+internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
+{
+    private readonly ILookup<IpAddress, (TrafficEnd End, TrafficRecord Record)> _pods = records
+        .SelectMany(record => new[] { record.Flow.Source, record.Flow.Target }, (record, end) => (End: end, Record: record))
+        .Where(seen => seen.End.Kind == TrafficEndKind.Pod).ToLookup(seen => seen.End.Address);
+
+    public IEnumerable<NodeName> Nodes => _pods.SelectMany(same => same, (_, seen) => seen.End.Node).OfType<NodeName>().Distinct();
+
+    public bool HasPod(ConnectionEnd pod, IpAddress address) => _pods[address].Any(seen => seen.End.IsUnnamed
+        ? seen.Record.Flow.Network == pod.Network && IsDuring(seen.Record, pod.Period)
+        : $"{seen.End}" == pod.Pod);
+
+    /// <summary>Whether the team's node has recorded the same connections as a node that did not know the pod's name.</summary>
+    public bool HasFlow(TrafficFlow flow, OutcomeCount attempts) => _pods[flow.Source.Address].Any(seen =>
+        KeyOf(seen.Record.Flow) == KeyOf(flow) && IsDuring(seen.Record, new Period(attempts.First, attempts.Last)));
+
+    /// <summary>Some records have only the endpoint: those of a headless Service, and denials behind kube-proxy.</summary>
+    public bool HasService(ServiceTimeline service)
+    {
+        var endpoints = service.Endpoints.ToLookup(endpoint => endpoint.Address, endpoint => endpoint.Period);
+        var nodePorts = service.Versions.SelectMany(version => version.Service.Ports, (_, port) => port.NodePort).Where(port => port > 0).ToHashSet();
+        return records.Any(record => service.IsAddressedBy(record.Flow) || IsToNodePort(record.Flow)
+            || record.Flow.Service is null && endpoints[record.Flow.Target.Address].Any(period => IsDuring(record, period)));
+
+        bool IsToNodePort(TrafficFlow flow) =>
+            flow is { Service: not null } or { Target.Kind: TrafficEndKind.Node } && nodePorts.Contains(flow.Service?.Port ?? flow.Port);
+    }
+
+    private static bool IsDuring(TrafficRecord record, Period period) => period.Overlaps(new Period(record.First - Attempt.Skew, record.Last + Attempt.Skew));
+
+    private static (NetworkName?, IpAddress, IpAddress, byte, ushort) KeyOf(TrafficFlow flow) =>
+        (flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port);
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Fabric.CommandLine;
+using Fabric.FlowRecords;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Builds the evidence that a team may see. The analysis gets only this, so its answers and errors can't name anything else.</summary>
+internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
+{
+    private readonly TeamFlows _flows = new(team);
+
+    public TeamScope Scope => team;
+
+    public TeamContacts Contacts => contacts;
+
+    public T Of<T>(T answer, EvidenceQuery query) => (T)(object)(answer switch
+    {
+        AddressList addresses => addresses,
+        PodList list => new PodList(PodsOf(list.Pods, query)),
+        NodeEvidence node => NodeOf(node, query),
+        NodeAttempts attempts => AttemptsOf(attempts),
+        ResolvedName name => new ResolvedName([.. name.Answers.Where(found => team.Owns(found.Pod) && found.Period.From >= team.Since)]),
+        ServiceTimeline service => ServiceOf(service, query),
+        _ => throw new UnreachableException($"{typeof(T).Name} has no view for teams"),
+    });
+
+    /// <summary>Keeps what routing needs. The Service has its name only if the team has asked for it by that name.</summary>
+    private static ServiceTimeline PeerServiceOf(ServiceTimeline timeline, string? askedName)
+    {
+        var name = askedName ?? timeline.Versions[^1].Service.Addresses.Select(own => $"{own.Address}").FirstOrDefault("(headless)");
+        var portNames = timeline.Versions.SelectMany(version => version.Service.Ports, (_, port) => port.Name).Distinct().ToList();
+        var versions = from version in timeline.Versions
+                       let service = version.Service
+                       select new ServiceVersion(version.Period, new ServiceRecord(service.Namespace, name, service.Addresses, [.. service.Ports.Select(PortOf)],
+                           InternalPolicy: service.InternalPolicy, ExternalPolicy: service.ExternalPolicy, SourceRanges: service.SourceRanges));
+        var endpoints = timeline.Endpoints.Select(e => new EndpointPeriod(e.Period, e.Address, e.State, e.Port is null ? null : PortOf(e.Port)));
+        return new ServiceTimeline(timeline.RecordedSince, [.. versions], [.. endpoints], [], []);
+
+        PortRecord PortOf(PortRecord port) => new($"{portNames.IndexOf(port.Name)}", port.Protocol, port.Port, port.NodePort);
+    }
+
+    private ImmutableArray<ConnectionEnd> PodsOf(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
+    {
+        // A pod that was there when the namespace was created is its predecessor's.
+        var own = pods.Where(pod => team.Owns(pod.Pod) && (pod.Period.From >= team.Since || query.Since > team.Since));
+        var peers = from pod in pods
+                    where pod.Pod is not null && !team.Owns(pod.Pod)
+                    let addresses = pod.Addresses.RemoveAll(address => !contacts.HasPod(pod, address))
+                    where !addresses.IsEmpty
+                    select new ConnectionEnd(pod.Node, Workloads.OfPodName(pod.Pod!), addresses, pod.Period, pod.Network);
+        return [.. own.Concat(peers).OrderBy(pod => pod.Period.From)];
+    }
+
+    private NodeEvidence NodeOf(NodeEvidence node, EvidenceQuery query)
+    {
+        var pods = PodsOf(node.Pods, query);
+        var scans = node.Scans.Where(scan => pods.Any(pod => team.Owns(pod.Pod) && pod.Addresses.Contains(scan.Pod) && pod.Period.Contains(scan.At)));
+        return new NodeEvidence(pods, [.. node.Labels.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
+            ChangesOf(node.Changes), [.. scans], node.Gaps);
+    }
+
+    private ImmutableArray<ObjectChange> ChangesOf(ImmutableArray<ObjectChange> changes) =>
+    [
+        .. changes.Where(change => change.At >= team.Since && change.Object.Split(' ') is [var kind, var name]
+            && (team.Owns(name) || kind == "Namespace" && name == team.Namespace)),
+    ];
+
+    private NodeAttempts AttemptsOf(NodeAttempts node)
+    {
+        var flows = from flow in node.Flows
+                    let buckets = flow.Buckets.RemoveAll(bucket => !IsVisible(flow.Flow, bucket.Attempts))
+                    where !buckets.IsEmpty
+                    select new FlowAttempts(_flows.Of(flow.Flow), buckets);
+        return new NodeAttempts(node.HasRecords, [.. flows], node.HasRecords ? node.Gaps : ["it has no readable flow records"]) { HasFaults = node.HasFaults };
+    }
+
+    private bool IsVisible(TrafficFlow flow, OutcomeCount attempts) => attempts.First >= team.Since
+        && (_flows.Includes(flow) || flow.Lookup is null && (flow.Source.IsUnnamed || flow.Target.IsUnnamed) && contacts.HasFlow(flow, attempts));
+
+    /// <summary>A Service that the team may not know gets the same answer as one that does not exist.</summary>
+    private ServiceTimeline ServiceOf(ServiceTimeline timeline, EvidenceQuery query) => timeline.Versions switch
+    {
+        [.., var last] when team.Owns(last.Service.Key) =>
+            new ServiceTimeline(timeline.RecordedSince, timeline.Versions, timeline.Endpoints, ChangesOf(timeline.Changes), []),
+        [_, ..] when contacts.HasService(timeline) => PeerServiceOf(timeline, query.Name),
+        _ => new ServiceTimeline(timeline.RecordedSince, [], [], [], query.Namespaces.Contains(team.Namespace) ? [.. timeline.Others.Where(team.Owns)] : []),
+    };
+}

@@ -1,0 +1,49 @@
+using Fabric.CommandLine;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Limits investigated routes to a team's connections, and points it to those who can repair what it can't.</summary>
+/// <remarks>A route to or from another namespace needs a recorded attempt. Otherwise questions could map that namespace's rules.</remarks>
+internal sealed class TeamRoutes(EvidenceSource source, TeamScope team)
+{
+    public static Remedy AskAdministrators { get; } = new("Send this answer to the cluster's administrators.");
+
+    public static Remedy AskTeamOf(string ns) => new($"Send this answer to the team of namespace {ns}, which can see the details.");
+
+    public void Limit(RoutePlan plan)
+    {
+        var target = plan.Connection.Target;
+        var isOwnTarget = team.Owns(target.Service?.Versions[^1].Service.Key) || target.Ends.Any(end => team.Owns(end.Pod));
+        foreach (var route in plan.Routes.ToList())
+        {
+            var isShared = IsOthers(route.Client) || !isOwnTarget && (target.Service is not null || target.Ends.Any(IsOthers));
+            var unobserved = route.Legs.FindAll(leg => (isShared || IsOthers(leg.Target)) && !IsObserved(route, leg));
+            route.Legs.RemoveAll(unobserved.Contains);
+            route.Findings.RemoveAll(finding => finding.Leg is { } leg && unobserved.Contains(leg));
+            if (!isOwnTarget && !team.Owns(route.Client.Pod) || isShared && route is { Attempts: [], Legs: [] })
+                plan.Routes.Remove(route);
+            for (var i = 0; i < route.Findings.Count; i++)
+                route.Findings[i] = Redirect(route.Findings[i], target);
+        }
+    }
+
+    private static bool IsObserved(Route route, Leg leg) => leg.Arrivals.Count > 0 || route.Attempts.Exists(attempt => attempt.Leg == leg);
+
+    /// <summary>An address without a name may be that of a hidden pod.</summary>
+    private bool IsOthers(ConnectionEnd end) =>
+        end.Pod is not null ? !team.Owns(end.Pod) : end.Addresses.Any(address => source.OwnerOf(address)?.Has(address) == false);
+
+    private Finding Redirect(Finding finding, Party target)
+    {
+        var owner = target.Service?.Versions[^1].Service.Namespace ?? (finding.Leg?.Target ?? target.Ends.LastOrDefault())?.Namespace;
+        return finding.Cause switch
+        {
+            Cause.NodeDown or Cause.BrokenPath or Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.Proxy =>
+                finding with { Remedy = AskAdministrators },
+            _ when owner is null || owner == team.Namespace => finding,
+            Cause.NoEndpoint => finding with { Evidence = [], Remedy = AskTeamOf(owner) },
+            not Cause.Policy when finding.Remedy?.Command is not null => finding with { Remedy = AskTeamOf(owner) },
+            _ => finding,
+        };
+    }
+}

@@ -1,0 +1,31 @@
+using Fabric.CommandLine;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Limits a dry run to one namespace's policies, and to what its team may know of their peers.</summary>
+/// <remarks>Only that namespace's policies change, so every verdict that the answer explains is one of its own pods'.</remarks>
+/// <param name="Since">The namespace's creation.</param>
+public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
+{
+    /// <exception cref="PolicyTrialException">A policy is not the team's.</exception>
+    internal void DemandOwn(IEnumerable<PolicyDefinition> policies)
+    {
+        if (policies.FirstOrDefault(policy => policy.Ref.Namespace != Namespace) is { } other)
+            throw new PolicyTrialException($"{other.Ref} is not in namespace {Namespace}: leave it out, or test it with its own -n", "body", "");
+    }
+
+    /// <summary>Without the pods of an earlier namespace with the same name, their connections are not evaluated.</summary>
+    internal ClusterRecords Limit(ClusterRecords records) => records with
+    {
+        Answers =
+        [
+            .. records.Answers.Select(node => node with
+            {
+                Since = node.Since < Since ? Since : node.Since,
+                Pods = node.Pods.RemoveAll(pod => pod.Namespace == Namespace && pod.First < Since),
+                Connections = node.Connections.RemoveAll(connection => connection.Last < Since),
+            }),
+        ],
+        Silent = [.. records.Silent.Select(node => new FailedAgent(node.Node, TeamScope.HiddenError))],
+    };
+}

@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine;
+
+namespace Fabric.Policy;
+
+/// <summary>Builds what a team sees of a node's policies: its own pods, and the rules that apply to them.</summary>
+internal static class TeamPolicies
+{
+    public static PoliciesAnswer Of(PoliciesAnswer node, TeamScope team)
+    {
+        ImmutableArray<SelectedPodEntry> pods = [.. node.Pods.Where(pod => pod.Namespace == team.Namespace)];
+        var applied = pods.SelectMany(pod => pod.Rules, (_, rule) => rule.Id).ToHashSet();
+        var rules = node.Rules.Where(rule => applied.Contains(rule.Id)).Select(rule => IsOwn(rule.Policy) ? rule : OfClusterPolicy(rule));
+        // The members of sets would tell which pods of other namespaces have a label.
+        return new PoliciesAnswer(node.At, node.Node, pods, [.. rules], Sets: [], [.. node.Faults.Where(fault => IsOwn(fault.Policy))],
+            node.Conditions.IsEmpty ? [] : ["this node's rules may differ from the policies; the cluster's administrators can see why"],
+            TeamScope.MomentOf(node.AsOf))
+        {
+            Audited = [.. node.Audited.Where(IsOwn)],
+        };
+
+        bool IsOwn(PolicyRef policy) => policy.Namespace == team.Namespace;
+    }
+
+    /// <summary>Its peers may name other namespaces' labels, and its counters include their traffic.</summary>
+    private static PolicyRuleEntry OfClusterPolicy(PolicyRuleEntry rule) => new(rule.Id, rule.Policy, rule.Part, rule.Direction, rule.Tier, rule.Order,
+        rule.Action, rule.Network, ["(not shown)"], rule.Ports, rule.PortsOfPods, Packets: null, Bytes: null);
+}
