@@ -1,6 +1,6 @@
 using Fabric.Cli;
 using Fabric.Ui.Hosting;
 
-// The command line is that of fabric, which starts this program for fabric ui.
+// The CLI executes this program for "fabric ui", and passes its arguments unchanged.
 CliFeatures.Install();
 return await FabricCommand.RunAsync(args, UiServer.RunAsync);

@@ -2,7 +2,7 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.History.Tests;
 
-/// <summary>A connection tracker that fills up is named before it is full, with what to do.</summary>
+/// <summary>A nearly full conntrack table is reported, with the command that raises its limit.</summary>
 public sealed class ConntrackLoadTests
 {
     [Theory]

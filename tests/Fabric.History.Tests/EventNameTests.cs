@@ -4,7 +4,7 @@ using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
-/// <summary><c>fabric events --kind</c> finds an event by its name, also in the form that it had before an upgrade was final.</summary>
+/// <summary><c>fabric events --kind</c> also finds events that were stored in a legacy format before an upgrade was finalized.</summary>
 public sealed class EventNameTests
 {
     private static readonly string[] s_names = [.. NodeEvents.Catalog.Manifests.Select(NameOf).Distinct()];

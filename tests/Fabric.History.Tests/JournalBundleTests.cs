@@ -94,7 +94,7 @@ public sealed class JournalBundleTests
         Assert.All(now.Ports.Values.SelectMany(p => p.Addresses), a => Assert.True(block.Contains(a.Address)));
         Assert.True(now.Bridge.Configured!.ClusterCidrs[0].Contains(block));
         Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Allocator.Held.Keys.Order());
-        // The flow's cookie leads to the port by its other name, and the flow has that port's address.
+        // The cookie refers to the port's pseudonym, and the flow matches the port's redacted address.
         var web = now.Ports.Single(p => p.Value.Request!.Pod is not null);
         var text = Assert.Single(await there.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;
         Assert.Contains($"cookie={new Cookie(FlowKind.Pod, (ulong)CauseSet.Of(Port.Id(web.Key)).Id)},", text, StringComparison.Ordinal);
@@ -141,7 +141,7 @@ public sealed class JournalBundleTests
         Assert.Empty((await ServiceHistory.AtAsync(there.Path, null, s_none)).State.ChangesSince(services));
         Assert.Empty(JournalCheck.Run(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.Name), s_none).Findings);
 
-        // They unpack all into one file.
+        // Earlier releases unpack the whole bundle into one file.
         var bundle = sample.FileBeside("whole.gz");
         await JournalBundle.ExportAsync(here, bundle, null, null, null, s_none);
         var whole = sample.FileBeside("whole.db");
@@ -189,7 +189,7 @@ public sealed class JournalBundleTests
 
         await using var there = await ThereAsync(sample, here, null, null, "secret");
 
-        // Another name may begin like one of these.
+        // Match whole words, because a pseudonym may start with one of these names.
         var text = Encoding.Latin1.GetString(File.ReadAllBytes(there.Path));
         foreach (var name in (string[])["shop", "smtp", "node-a", "node-b", "node-c", "node-x", "192.0.2."])
             Assert.False(Regex.IsMatch(text, $@"{Regex.Escape(name)}\b"), $"{name} is still there");
@@ -210,7 +210,7 @@ public sealed class JournalBundleTests
         Assert.Contains("is not a bundle", refused.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(folder));
 
-        // It would be taken for the bundle's own.
+        // An existing Service journal would be mistaken for part of the bundle.
         var others = Path.Combine(folder, ServiceHistory.Name);
         await File.WriteAllTextAsync(others, "of another node");
         refused = await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(sample.Path, folder, s_none));
@@ -218,7 +218,7 @@ public sealed class JournalBundleTests
         Assert.Equal("of another node", await File.ReadAllTextAsync(others));
     }
 
-    /// <summary>A Service that led to two endpoints, and then to the pod alone.</summary>
+    /// <summary>Writes a Service that has two endpoints and then loses the remote one.</summary>
     private static async Task<ServiceState> WriteServicesAsync(SampleJournal sample)
     {
         var shop = new ServiceFrontend(1, "default", "shop", "http", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 0,

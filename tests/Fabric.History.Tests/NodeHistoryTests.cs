@@ -100,7 +100,7 @@ public sealed class NodeHistoryTests
 
         var inside = await history.MomentAsync(new EventBound(null, from.AddSeconds(10)), s_none);
         var before = await history.MomentAsync(new EventBound(null, from.AddSeconds(-1)), s_none);
-        // The event that tells of it came 5 ms later.
+        // The event that reports the gap was written 5 ms later.
         var untold = await history.MomentAsync(new EventBound(null, to.AddMilliseconds(4)), s_none);
         var after = await history.MomentAsync(new EventBound(null, to.AddMilliseconds(5)), s_none);
 

@@ -100,7 +100,7 @@ public sealed class NodeTopologyTests
             await story.SaveSnapshotAsync((await history.StateAsync(new EventBound(ordering, null), s_none)).State);
     }
 
-    /// <summary>Asks for every moment in a random order, because each answer fills caches for the next.</summary>
+    /// <summary>Queries every moment in random order, because each query fills caches that later ones use.</summary>
     private static async Task AssertAgreesAsync(NodeHistory history, NodeTopology places)
     {
         var orderings = Enumerable.Range(1, (int)history.Horizon.LastOrdering).ToArray();
@@ -112,7 +112,7 @@ public sealed class NodeTopologyTests
         }
     }
 
-    /// <summary>Everything but what the index says that it leaves out, so that a new feature's state is compared too.</summary>
+    /// <summary>The whole state except the parts that the index omits by design, so that new features are compared too.</summary>
     private static string Describe(NodeState state) => Encoding.UTF8.GetString(NodeStateSnapshot.Of(state with
     {
         Flows = NodeState.Initial.Flows, Drift = null, Pools = NodeState.Initial.Pools, Ordering = 0, Hlc = default,

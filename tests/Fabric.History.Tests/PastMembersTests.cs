@@ -27,7 +27,7 @@ public sealed class PastMembersTests
         Assert.Equal([("node-a", "up", false), ("node-b", "up", false)], then.Members.Select(m => (m.Node.Value, m.State, m.IsSingleton)));
         Assert.Equal([("node-a", "up", true), ("node-b", "unreachable", false)],
             now.Members.Select(m => (m.Node.Value, m.State, m.IsSingleton)));
-        // What the node sent packets for, and what was its own.
+        // The pod CIDRs come from the node's tunnels and its own allocation.
         Assert.Equal(["10.244.1.0/24", "10.244.2.0/24"], now.Members.SelectMany(m => m.PodCidrs).Select(c => c.ToString()));
         var mesh = await (await PastAnswers.AtAsync(history, null, s_none)).MeshAsync(null, s_none);
         Assert.Equal("unreachable", Assert.Single(mesh.Peers).State);

@@ -3,7 +3,7 @@ using Fabric.Node.Tests;
 
 namespace Fabric.History.Tests;
 
-/// <summary>The sample node's journal in a folder of its own, gone with it.</summary>
+/// <summary>The sample node's journal, in a temporary folder that is deleted on disposal.</summary>
 internal sealed class SampleJournal : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
@@ -29,7 +29,7 @@ internal sealed class SampleJournal : IAsyncDisposable
         return sample;
     }
 
-    /// <summary>Ends the writer; all is in the one file then.</summary>
+    /// <summary>Closes the journal, which checkpoints the WAL into the database file.</summary>
     public ValueTask CloseAsync() => _journal.DisposeAsync();
 
     public string FileBeside(string name) => System.IO.Path.Combine(_folder.FullName, name);

@@ -5,8 +5,8 @@ using Fabric.Messages;
 namespace Fabric.History.Tests;
 
 /// <summary>
-/// A node's journal in which every event names its cause, as an agent writes it: the cluster takes the node in, a pod comes and goes,
-/// another one fails at first and then gets the address that the first one had, a peer joins, somebody adds a flow by hand.
+/// A node journal with causation links, as an agent writes it. The node joins the cluster, and a pod is attached and detached.
+/// A second pod fails once, and then reuses the first pod's address. A peer joins, and a foreign flow is detected.
 /// </summary>
 internal sealed class Story : IAsyncDisposable
 {

@@ -7,7 +7,7 @@ using Fabric.TestSetup;
 
 namespace Fabric.History.Tests;
 
-/// <summary>A node's journal, written event by event; the agent's own plan says which flows follow.</summary>
+/// <summary>Writes a node journal event by event. The agent's real flow plan derives the flows.</summary>
 internal sealed class WrittenJournal : IAsyncDisposable
 {
     private readonly DirectoryInfo? _folder;
@@ -18,7 +18,7 @@ internal sealed class WrittenJournal : IAsyncDisposable
     private readonly ProgrammedFlows _programmed = new();
     private long _commits;
 
-    /// <param name="path">Null: a file that is gone with this object.</param>
+    /// <param name="path">Null for a temporary file that is deleted on disposal.</param>
     public WrittenJournal(NodeName node, string? path = null)
     {
         _node = node;
@@ -28,14 +28,14 @@ internal sealed class WrittenJournal : IAsyncDisposable
 
     public string Path { get; }
 
-    /// <summary>The format whose forms of events are written.</summary>
+    /// <summary>The journal format in which events are encoded.</summary>
     public int Level { get; init; } = FormatLevel.Newest;
 
     public NodeState State { get; private set; } = NodeState.Initial;
 
     public long HeadOf(PersistenceId stream) => _heads.GetValueOrDefault(stream);
 
-    /// <returns>What follows from the event names this as its cause.</returns>
+    /// <returns>A reference to the event, for use as the cause of later events.</returns>
     public async Task<Causation> HappenAsync(PersistenceId stream, DateTimeOffset at, IEvent e, Causation? cause = null, string? request = null,
         ObjectRef? about = null)
     {
@@ -63,7 +63,7 @@ internal sealed class WrittenJournal : IAsyncDisposable
         return new Causation(stream, head + 1);
     }
 
-    /// <summary>What the state asks for now is on the bridge, if that is not so already.</summary>
+    /// <summary>Records the flow changes, if any, that bring the bridge to the desired state.</summary>
     public async Task ProgramAsync(DateTimeOffset at, Causation cause, string? request = null)
     {
         var change = _programmed.ChangeTo(_plan.For(State));

@@ -6,8 +6,8 @@ namespace Fabric.Ui.Tests;
 
 internal static class Acting
 {
-    /// <summary>Acts on an element as a person can: once it is there and enabled. bUnit by itself also clicks a button that is disabled.</summary>
-    /// <remarks>Answers of journals draw a view in several steps, at any moment, so the element is found and used while nothing is drawn.</remarks>
+    /// <summary>Waits until an element exists and is enabled, then acts on it. bUnit alone would also click a disabled button.</summary>
+    /// <remarks>Journal queries can trigger a render at any time, so the element is found and used on the renderer's dispatcher.</remarks>
     public static async Task ActAsync<T>(this IRenderedComponent<T> page, string selector, Action<IElement> act)
         where T : IComponent
     {

@@ -5,7 +5,7 @@ namespace Fabric.Ui.Tests;
 
 internal static class Patience
 {
-    /// <summary>Until a component shows what a test awaits. bUnit's one second is too short for a busy machine.</summary>
+    /// <summary>Raises bUnit's wait timeout. The default of one second is too short for a busy machine.</summary>
     [ModuleInitializer]
     internal static void Set() => BunitContext.DefaultWaitTimeout = TimeSpan.FromMinutes(1);
 }

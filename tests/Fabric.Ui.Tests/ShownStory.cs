@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Ui.Tests;
 
-/// <summary>The page's services with the journal of one node (<see cref="Story"/>), or others.</summary>
+/// <summary>Sets up the web UI's services for the journal of <see cref="Story"/>, or for other journals.</summary>
 internal sealed class ShownStory : IAsyncDisposable
 {
     private readonly Story _story;
@@ -29,7 +29,7 @@ internal sealed class ShownStory : IAsyncDisposable
     public static Task<JournalSource> OpenAsync(params string[] journals) =>
         JournalSource.OpenAsync(new UiRequest("/nonexistent/admin.sock", journals, null, DateTimeOffset.MinValue, null), CancellationToken.None);
 
-    /// <summary>What the server registers, for components under test.</summary>
+    /// <summary>Registers the same services as the server, for component tests.</summary>
     public static void Register(IServiceCollection services, JournalSource source) => services.AddSingleton(source)
         .AddSingleton<ClusterIndex>().AddSingleton<TimelineReader>().AddSingleton<ConnectionReader>().AddSingleton<MapReader>().AddScoped<ViewState>()
         .AddSingleton<DenialMarks>().AddSingleton<TrafficSource>();

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Fabric.History;
 
 /// <summary>A flow in ovs-ofctl's syntax, split into its parts but not parsed, because a foreign flow may hold anything.</summary>
-/// <param name="Match">With timeouts and flags, if there are any.</param>
+/// <param name="Match">The match fields, including any timeouts and flags.</param>
 internal sealed record FlowText(string Text, int Table, int Priority, ulong Cookie, string Match, string Actions)
 {
     private const int DefaultPriority = 32_768;

@@ -9,7 +9,7 @@ public interface IPortDetails : IContribution
 {
     PortEntry AddTo(PortEntry entry, PortState port, NodeState state);
 
-    /// <summary>The network of one of its ports, for <c>diff</c>; null for any other port.</summary>
+    /// <summary>The port's network as <c>fabric diff</c> shows it; null if the port does not belong to this feature.</summary>
     string? NetworkOf(PortState port) => null;
 
     /// <summary>Compares the feature's ports in OVSDB with the desired state.</summary>

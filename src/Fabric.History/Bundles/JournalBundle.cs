@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>A journal, or a part of one, in one compressed file: for a bug report, and to be replayed on another machine.</summary>
+/// <summary>Exports a journal or a range of it as one compressed file, for bug reports and for replay on another machine.</summary>
 /// <remarks>
 /// The format is a gzip stream of concatenated SQLite files (docs/journal-format.md): the node journal, then each <see cref="FeatureJournal"/> that has events.
 /// SQLite ignores data beyond the size in a file's header, so a version without feature journals can still read the node journal.
@@ -38,7 +38,7 @@ public static class JournalBundle
     /// <param name="since">If null or before the journal's first event, the export starts at that event.</param>
     /// <param name="until">Null: up to now.</param>
     /// <param name="redaction">Gives names and addresses pseudonyms; null keeps them.</param>
-    /// <returns>The range's first and last ordering; and a sentence for each feature's journal that is missing in the bundle.</returns>
+    /// <returns>The range's first and last ordering, and a warning for each feature journal that could not be included.</returns>
     /// <exception cref="HistoryException">The range has no event, or the file exists.</exception>
     /// <exception cref="JournalException">The journal can't be read.</exception>
     public static async Task<(long First, long Last, ImmutableArray<string> Missing)> ExportAsync(

@@ -99,7 +99,7 @@ internal sealed class PayloadRedactor(Redaction redaction)
         public static RedactAttribute? DeclarationOf(ICustomAttributeProvider? member) =>
             member?.GetCustomAttributes(typeof(RedactAttribute), inherit: true).OfType<RedactAttribute>().FirstOrDefault();
 
-        /// <summary>A value type, such as an address or an enum, has a syntax of its own and contains no pod's name.</summary>
+        /// <summary>Value types, such as addresses and enums, have a fixed syntax and never contain a pod name.</summary>
         public static Sensitive KindOf(Type? type) => DeclarationOf(type)?.Values
             ?? (type is { IsValueType: true, IsGenericType: false } && type != typeof(JsonElement) ? Sensitive.Identifier : Sensitive.Text);
 

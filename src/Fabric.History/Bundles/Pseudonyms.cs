@@ -65,7 +65,7 @@ public sealed class Pseudonyms(byte[] key)
         ? mac
         : MacAddress.LocallyAdministered(BinaryPrimitives.ReadUInt64BigEndian(Hash("mac", mac.ToString())) & 0xFFFF_FFFF_FFFF);
 
-    /// <summary>Replaces the id of a text that the journal no longer has.</summary>
+    /// <summary>Replaces the id of an interned text that retention has dropped.</summary>
     public long Number(long id) => BinaryPrimitives.ReadInt64BigEndian(Hash("text", $"{id}")) & long.MaxValue;
 
     private static MacAddress MacOf(ulong interfaceId) =>

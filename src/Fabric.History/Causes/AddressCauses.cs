@@ -83,7 +83,7 @@ public sealed class AddressCauses(NodeHistory history)
         return found;
     }
 
-    /// <summary>The address is in a block that this node allocates from, but no attachment has it.</summary>
+    /// <summary>Explains an address that is in a local pool but is not assigned to an attachment.</summary>
     private async Task<List<AddressFinding>> FindFreeAsync(IpAddress address, PastState past, CancellationToken cancellationToken)
     {
         var found = new List<AddressFinding>();
@@ -110,7 +110,7 @@ public sealed class AddressCauses(NodeHistory history)
             : $"{address} is outside the cluster: no pod has such an address, and no node's tunnels end there";
     }
 
-    /// <summary>Describes the role of a block's reserved addresses: the first three and the last (docs/reference/pod-network.md).</summary>
+    /// <summary>Describes the reserved addresses of a pod CIDR: the first three and the last (docs/reference/pod-network.md).</summary>
     private static string? ReservedRole(ImmutableArray<Cidr> blocks, IpAddress address)
     {
         foreach (var block in blocks.Where(b => b.Contains(address)))

@@ -10,7 +10,7 @@ public sealed class AttachmentFinder(NodeHistory history)
 {
     private const string PodKind = "Pod";
 
-    /// <summary>Finds the attachments that match a name, by their oldest retained event.</summary>
+    /// <summary>Finds the attachments that match a name. Those of a pod are ordered by their oldest retained event.</summary>
     /// <param name="name">
     /// NAMESPACE/NAME of a pod, a container's id or its first characters, CONTAINER/IFNAME, or an interface's name on the host.
     /// </param>

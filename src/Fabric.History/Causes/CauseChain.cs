@@ -21,7 +21,7 @@ public sealed record CauseChain(ImmutableArray<CauseLink> Links, string? Missing
 
 /// <summary>One event in a <see cref="CauseChain"/>.</summary>
 /// <param name="Ordering">The position in this node's journal; for a cluster event, the position of the local copy.</param>
-/// <param name="Time">When it happened; for a cluster event, in the cluster and not on this node.</param>
+/// <param name="Time">The event's time; for a cluster event, when the original was written rather than the local copy.</param>
 /// <param name="Entity">The entity that persisted the event; for a cluster event, the original entity.</param>
 /// <param name="Text">The event's description.</param>
 /// <param name="Object">The Kubernetes object that it names.</param>

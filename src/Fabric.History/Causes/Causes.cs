@@ -37,7 +37,7 @@ public sealed class Causes(NodeHistory history)
 
     /// <summary>Why a flow was on the bridge at a moment.</summary>
     /// <param name="flow">
-    /// As <see cref="Fabric.Ovs.OpenFlow.Flow.ToString"/> writes it; according to the journal, it was programmed at that moment.
+    /// A flow that was programmed at that moment, in the format of <see cref="Fabric.Ovs.OpenFlow.Flow.ToString"/>.
     /// </param>
     /// <param name="state">The node's state at the moment.</param>
     public async Task<FlowCause> OfFlowAsync(string flow, ulong cookie, NodeState state, CancellationToken cancellationToken)

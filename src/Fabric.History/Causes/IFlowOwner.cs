@@ -18,10 +18,10 @@ public interface IFlowOwner : IContribution
     /// <summary>The name of a table that only this feature uses; null for any other.</summary>
     string? NameOfTable(PipelineTable table) => null;
 
-    /// <summary>The journal's streams with the events of one of its owners.</summary>
+    /// <summary>The streams that contain an owner's events.</summary>
     Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
 
-    /// <summary>The owners that no event names, so that the journal has no text for their cookies.</summary>
+    /// <summary>Owners that appear in no event. Their cookies can't be resolved through the journal's interned texts.</summary>
     Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([]);
 }

@@ -2,13 +2,11 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Limits a comparison of two moments; null means no limit.</summary>
+/// <summary>Filters a comparison of two moments. A null filter matches everything.</summary>
 /// <param name="Pod">One pod's port, addresses and flows: NAMESPACE/NAME.</param>
 /// <param name="Node">One other node: its membership, the tunnels to it, and their flows.</param>
-/// <param name="FlowsOnly">Nothing but flows.</param>
 public sealed record DiffScope(string? Pod, NodeName? Node, bool FlowsOnly)
 {
-    /// <summary>Whether nothing is left out.</summary>
     internal bool IsUnfiltered => (Pod, Node, FlowsOnly) == (null, null, false);
 
     internal bool Includes(StateItem item) => !FlowsOnly && IsAbout(item.Events, item.Pod?.ToString());

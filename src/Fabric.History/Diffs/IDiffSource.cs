@@ -18,6 +18,6 @@ public interface IDiffSource : IContribution
 /// <summary>Lets a feature with its own journal add changes to <c>fabric diff</c>.</summary>
 public interface IJournalDiffSource : IContribution
 {
-    /// <summary>What differs between two moments of the node's journal, each with the newest event that caused it.</summary>
+    /// <summary>The feature's changes between two moments of the node journal, each with the newest event that caused it.</summary>
     Task<IEnumerable<(CauseEntry? Cause, ChangeEntry Change)>> ChangesAsync(NodeHistory node, Moment from, Moment through, CancellationToken cancellationToken);
 }

@@ -36,7 +36,7 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
         return found.Values.TakeLast(query.Limit);
     }
 
-    /// <summary>The features' events that an ADD of the pod waits for. The first one is older than its interface.</summary>
+    /// <summary>Finds the feature events that the pod's CNI ADD waits for. The first one predates the pod's interface.</summary>
     private async Task<IEnumerable<EventEnvelope>> OfFeaturesAsync(long through, CancellationToken cancellationToken)
     {
         if (query.Pod?.Split('/') is not [_, var name])

@@ -22,7 +22,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
     /// <summary>The conditions of the query that don't depend on a pod or container.</summary>
     public EventCriterion Criterion { get; } = CriterionOf(query);
 
-    /// <summary>Adds an attachment if the query is about it; the journal may have dropped its request.</summary>
+    /// <summary>Registers an attachment that matches the query. Needed because retention may have dropped the event that names its pod.</summary>
     public void AddAttachment(AttachmentId attachment, PodRef? pod)
     {
         if (!IsSubject(attachment, pod))
@@ -32,7 +32,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
             _pods.Add($"{pod}");
     }
 
-    /// <summary>Learns from the event, and says whether it matches.</summary>
+    /// <summary>Returns whether the event matches, and remembers its port and correlation id for matching later events.</summary>
     public bool Matches(EventEnvelope e) =>
         (!FiltersByPod || MatchesSubject(e)) && Criterion.Matches(e) && !IsBefore(e, query.Since) && !IsAfter(e, query.Until);
 

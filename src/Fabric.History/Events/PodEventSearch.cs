@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Finds the features' events that an ADD waits for.</summary>
+/// <summary>Finds the feature events that a CNI ADD waits for, such as policy updates.</summary>
 internal static class PodEventSearch
 {
     private static IEnumerable<FeatureEvents> Features => InstalledFeatures.Of<FeatureEvents>().Where(feature => feature.TimelineStage is not null);

@@ -10,7 +10,7 @@ public interface IGroupOwner : IContribution
     /// <summary>The feature's groups, each listed before the groups that refer to it.</summary>
     IEnumerable<OwnedGroup> GroupsOf(NodeState state);
 
-    /// <summary>Whether a group may be the feature's although the state lacks it, as when its journal was not copied.</summary>
+    /// <summary>Whether a group that is not in the state may still belong to the feature, for example because its journal was not copied.</summary>
     bool MayOwn(GroupDescription group, NodeState state);
 
     /// <summary>Resolves the causes of the feature's groups to events. Events that the journal has dropped are omitted.</summary>

@@ -4,8 +4,8 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>The kernel's current network configuration on a node.</summary>
-/// <param name="Links">The host's ends of pods' links, by attachment.</param>
-/// <param name="Pods">Pods' own interfaces, null where there is none; an attachment is missing if its namespace could not be reached.</param>
+/// <param name="Links">The host-side interface of each attachment.</param>
+/// <param name="Pods">The pod-side interfaces; null for a missing one. Attachments whose network namespace can't be opened are omitted.</param>
 /// <param name="Gateway">Null if there is no such device.</param>
 public sealed record LiveKernel(
     ImmutableDictionary<AttachmentId, LiveLink> Links, ImmutableDictionary<AttachmentId, LivePod?> Pods, LiveGateway? Gateway);

@@ -26,7 +26,7 @@ public abstract class FeatureJournal : IContribution
 
     public abstract IStateSlice Empty { get; }
 
-    /// <summary>False if it only has observations. Reading a node's past state then does not open it.</summary>
+    /// <summary>False if the journal records only observations. It is then not opened to rebuild a node's state.</summary>
     public virtual bool IsPartOfState => true;
 
     public abstract IStateSlice Read(Snapshot snapshot);
@@ -57,8 +57,8 @@ public abstract class FeatureJournal : IContribution
 
     public string PathBeside(string nodeJournal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeJournal))!, FileName);
 
-    /// <returns>Null if there is none, or it is empty.</returns>
-    /// <exception cref="JournalException">It is damaged.</exception>
+    /// <returns>Null if the feature journal is missing or empty.</returns>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<NodeHistory?> OpenBesideAsync(string nodeJournal, CancellationToken cancellationToken)
     {
         var path = PathBeside(nodeJournal);
@@ -73,7 +73,7 @@ public abstract class FeatureJournal : IContribution
     }
 
     /// <exception cref="HistoryException">There is no such file, or it holds no event.</exception>
-    /// <exception cref="JournalException">It is damaged.</exception>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
     public Task<NodeHistory> OpenAsync(string path, CancellationToken cancellationToken) =>
         NodeHistory.OpenAsync(path, Events.OwnCatalog!, SnapshotId, cancellationToken);
 
@@ -113,6 +113,6 @@ public abstract class FeatureJournal : IContribution
 }
 
 /// <summary>A feature's state, rebuilt from its journal.</summary>
-/// <param name="Ordering">The last event that is in the state; 0: there was none.</param>
+/// <param name="Ordering">The ordering of the last applied event; 0 if there is none.</param>
 /// <param name="StoppedAt">Null if the state is complete. Otherwise it names an event that this version does not know.</param>
 public sealed record PastSlice(IStateSlice State, long Ordering, string? StoppedAt);

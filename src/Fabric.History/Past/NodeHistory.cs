@@ -216,7 +216,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
         return null;
     }
 
-    /// <summary>The last event before the first one that is later than the time.</summary>
+    /// <summary>The highest ordering up to which no event is later than the time.</summary>
     private async Task<long> LastBeforeAsync(DateTimeOffset time, CancellationToken cancellationToken)
     {
         var (low, high) = (Horizon.FirstOrdering, Horizon.LastOrdering + 1);
@@ -249,7 +249,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
         return null;
     }
 
-    /// <summary>The ordering from which on all states can be rebuilt; null if none can.</summary>
+    /// <summary>The earliest ordering whose state can be rebuilt; null if there is none.</summary>
     /// <remarks>The event with this ordering may have been dropped; <see cref="MomentAsync"/> then refuses the ordering.</remarks>
     public async Task<long?> FirstStateAsync(CancellationToken cancellationToken) => Horizon.DroppedThrough == 0
         ? Horizon.FirstOrdering

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>What one event changed in a node's state, one sentence each.</summary>
+/// <summary>Describes how one event changed a node's state, with one line for each change.</summary>
 public static class StateChanges
 {
     public static IEnumerable<string> Of(RecordedEvent e, NodeState before, NodeState after) =>

@@ -11,7 +11,7 @@ public sealed class AddressHistory(NodeHistory history)
 {
     private readonly Causes _causes = new(history);
 
-    /// <returns>Oldest first in each pool; empty if no attachment of this node held it since the journal's horizon.</returns>
+    /// <returns>Oldest first in each pool; empty if the retained events never assign the address.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<ImmutableArray<AddressHolding>> OfAsync(IpAddress address, CancellationToken cancellationToken)
     {
@@ -65,15 +65,15 @@ public sealed class AddressHistory(NodeHistory history)
 }
 
 /// <summary>The period during which an address was assigned to an attachment.</summary>
-/// <param name="Pod">Null if the runtime named none, or the journal no longer has the request.</param>
-/// <param name="From">Null if the address was allocated before the journal's horizon.</param>
+/// <param name="Pod">Null if the container runtime passed no pod name, or retention has dropped the request.</param>
+/// <param name="From">Null if retention has dropped the allocation event.</param>
 /// <param name="To">Null if the attachment still holds it.</param>
 /// <param name="Why">Why the address was released; null if it was not.</param>
 /// <param name="EndedRest">Whether the address's quarantine was cut short because the pool was exhausted.</param>
 public sealed record AddressHolding(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
     DateTimeOffset? To, long? ToOrdering, string? Why, bool EndedRest)
 {
-    /// <summary>Set in an answer about several nodes.</summary>
+    /// <summary>Set only if the response covers several nodes.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeName? Node { get; init; }
 }

@@ -78,13 +78,13 @@ public sealed class Timelines(NodeHistory history)
             all.Exists(e => e.Event is PortEvent.AttachmentReady or PortEvent.Detached));
     }
 
-    /// <summary>Each event is one step. AttachmentReady also says when the kernel and Open vSwitch had done their part.</summary>
+    /// <summary>Each event is one step. AttachmentReady adds two more: when the interface was created, and when the port began forwarding.</summary>
     private static IEnumerable<(DateTimeOffset At, string Name, long Ordering, string Text)> StepsOf(RecordedEvent e)
     {
         var at = TimeOf(e);
         if (e.Event is PortEvent.AttachmentReady ready)
         {
-            // The event's own time is cut to milliseconds, and could seem earlier than the steps that it reports.
+            // The event's timestamp is truncated to milliseconds, so it could precede the steps that it reports.
             if (ready.ForwardingAt > at)
                 at = ready.ForwardingAt.Value;
             if (ready.LinkMadeAt is { } created)
@@ -95,7 +95,7 @@ public sealed class Timelines(NodeHistory history)
         yield return (at, NameOf(e.Event), e.Ordering, e.Event.Describe());
     }
 
-    /// <summary>The features' events about the pod between these events.</summary>
+    /// <summary>Finds the feature events about the pod during one attempt.</summary>
     /// <param name="next">The ordering at which the next attempt begins.</param>
     private async Task<IEnumerable<RecordedEvent>> OfFeaturesAsync(
         List<RecordedEvent> events, ObjectRef? pod, long next, CancellationToken cancellationToken)

@@ -7,16 +7,16 @@ public sealed record Destination
 {
     public static Destination Untranslated { get; } = new();
 
-    /// <summary>What each feature has found. It finds its own again with <see cref="Find{T}"/>.</summary>
+    /// <summary>Feature-specific results of resolving the target. A feature retrieves its result with <see cref="Find{T}"/>.</summary>
     public ImmutableArray<object> Findings { get; init; } = [];
 
     /// <summary>The node at which a packet from outside the cluster enters; null if that is not known.</summary>
     public PastNode? Entry { get; init; }
 
-    /// <summary>Why the packet reaches no pod; null if it may.</summary>
+    /// <summary>Why the packet can't reach any pod; null if resolving the target found no problem.</summary>
     public string? Fault { get; init; }
 
-    /// <summary>Whether <see cref="Fault"/> only says why these journals can't follow the packet. It may still arrive.</summary>
+    /// <summary>Whether <see cref="Fault"/> means that the available journals can't trace the packet, which may still arrive.</summary>
     public bool IsUntraceable { get; init; }
 
     /// <summary>The packets to follow instead, one for each endpoint; null if the target is not translated.</summary>

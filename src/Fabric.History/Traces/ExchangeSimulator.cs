@@ -198,7 +198,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
 /// <param name="Answer">Null if the packet did not arrive.</param>
 public sealed record Exchange(string? Missing, PacketPath? Packet, PacketPath? Answer, bool HasArrived, bool IsAnswered)
 {
-    /// <summary>Null if there is no such packet.</summary>
+    /// <summary>Null if the source or target could not be resolved.</summary>
     public TracedEnds? Ends { get; init; }
 
     public Destination Destination { get; init; } = Destination.Untranslated;
@@ -218,6 +218,6 @@ public sealed record Exchange(string? Missing, PacketPath? Packet, PacketPath? A
         _ => $"{Packet!.End}, and answered",
     };
 
-    /// <summary>Where the packet or its answer failed; null if neither did, or there is no such packet.</summary>
+    /// <summary>The outcome of the packet or reply that failed; null if both arrived, or nothing was traced.</summary>
     public PacketOutcome? Fault => Missing is not null || IsAnswered ? null : HasArrived ? Answer!.End : Packet!.End;
 }

@@ -55,7 +55,7 @@ public interface ITraceStep : IContribution
         Task.FromResult<CauseChain?>(null);
 
     /// <summary>A one-sentence note on the outcome, from the feature's history; null if there is none.</summary>
-    /// <param name="at">The moment in question.</param>
+    /// <param name="at">The time that the trace describes.</param>
     Task<string?> NoteAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
         Task.FromResult<string?>(null);
 
@@ -68,6 +68,6 @@ public interface ITraceStep : IContribution
     /// <summary>Whether an event may change what <see cref="Resolve"/> finds.</summary>
     bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery question) => false;
 
-    /// <summary>The cluster-wide object that decides the exchange whatever the pods' owners configure; null if there is none.</summary>
+    /// <summary>The cluster-scoped object that decides the verdict regardless of namespaced configuration; null if there is none.</summary>
     string? FindOverride(Exchange exchange) => null;
 }

@@ -26,7 +26,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
     /// <summary>The flows that the last event added or removed.</summary>
     public ImmutableArray<Flow> ChangedFlows { get; private set; } = [];
 
-    /// <summary>The attachment that the last event was about, if it was a port's.</summary>
+    /// <summary>The attachment of the last event; null unless that was a port event.</summary>
     public AttachmentId? LastAttachment { get; private set; }
 
     private Cursor? Earliest
@@ -131,7 +131,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
         /// <summary>Null for the node's own journal, which the caller has opened and closes.</summary>
         public FeatureJournal? Journal { get; init; }
 
-        /// <summary>A feature's journal has orderings of its own, so its end is a time.</summary>
+        /// <summary>Where reading stops. It is a time, because the node journal's orderings don't apply to a feature journal.</summary>
         public DateTimeOffset? End { get; init; }
 
         public IStateSlice? State { get; set; }

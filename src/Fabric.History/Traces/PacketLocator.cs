@@ -13,7 +13,7 @@ public static class PacketLocator
 {
     private sealed record End(PastNode? Node, AttachmentId? Id, PortState? Port, IpAddress Address);
 
-    /// <returns>Where the packet enters, and both addresses; null if there is no such packet, and <paramref name="missing"/> says why.</returns>
+    /// <returns>The ingress port and both addresses; null if they can't be resolved, with the reason in <paramref name="missing"/>.</returns>
     public static (PacketLocation From, IpAddress Source, IpAddress Target, AttachmentId? TargetAttachment)? Find(
         ImmutableArray<PastNode> nodes, PacketQuery question, out string? missing)
     {
@@ -58,7 +58,7 @@ public static class PacketLocator
     }
 
     /// <summary>
-    /// In a node's block, only the gateway device's two addresses belong to something other than pods (docs/reference/pod-network.md).
+    /// Whether the address is in a pod CIDR and is not one of the two that are reserved for the gateway (docs/reference/pod-network.md).
     /// </summary>
     private static bool IsFree(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n => n.State.PodCidrs.Any(
         c => c.Contains(address) && address != c.At(1) && address != c.At(2)));

@@ -21,7 +21,7 @@ public abstract record PacketOutcome
     /// <summary>The packet went to the host network stack, which accepts or routes it.</summary>
     public sealed record ToHost(PastNode Node) : PacketOutcome
     {
-        /// <summary>What a feature does with it there, as the end of the sentence "where it …"; null if nothing.</summary>
+        /// <summary>How a feature handles the packet next, phrased to complete "where it …"; null if no feature does.</summary>
         public string? NextAction { get; init; }
 
         public override string ToString() => $"handed to the host of {Node.Name}{(NextAction is null ? "" : $", where it {NextAction}")}";
@@ -46,7 +46,7 @@ public abstract record PacketOutcome
         }
     }
 
-    /// <summary>A node's flows drop it.</summary>
+    /// <summary>The packet was dropped in the OpenFlow pipeline.</summary>
     public sealed record Dropped(PastNode Node, TraceVerdict.Dropped Verdict) : PacketOutcome
     {
         /// <summary>Why a feature's flow drops it; null if no feature explains it.</summary>
@@ -59,7 +59,7 @@ public abstract record PacketOutcome
             + ((ConntrackFault ?? Explanation?.Reason) is { } reason ? $": {reason}" : $" in {TableNames.Of(Verdict.Table)}");
     }
 
-    /// <summary>It passed a node's flows, and the node's host drops it.</summary>
+    /// <summary>The packet passed the OpenFlow pipeline, and the host network stack dropped it.</summary>
     public sealed record DroppedByHost(PastNode Node, string Reason, string Remedy) : PacketOutcome
     {
         public override string ToString() => $"dropped on {Node.Name}: {Reason}";
@@ -81,5 +81,5 @@ public sealed record PacketPath(ImmutableArray<Hop> Hops, PacketOutcome End);
 public sealed record Hop(PastNode Node, string In, PacketTrace Trace, string? Out);
 
 /// <summary>Why a feature's flow drops a packet. Features subclass it to add details.</summary>
-/// <param name="Remedy">What to change; null if the feature can't say.</param>
+/// <param name="Remedy">A suggested fix; null if there is none.</param>
 public record DropExplanation(string Reason, string? Remedy = null);

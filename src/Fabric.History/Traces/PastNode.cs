@@ -30,7 +30,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
             cancellationToken);
 
     /// <summary>Reads the flows of a state that is already loaded.</summary>
-    /// <param name="past">With the features' parts (<see cref="FeatureStates"/>).</param>
+    /// <param name="past">A state that <see cref="FeatureStates"/> has completed.</param>
     /// <exception cref="HistoryException">No agent had started by then.</exception>
     public static async Task<PastNode> OfAsync(PastState past, FlowTexts texts, CancellationToken cancellationToken)
     {

@@ -3,7 +3,7 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A packet's outcome, valid from one moment on.</summary>
-/// <param name="Flip">The event that led to it; null at the start of the replay.</param>
+/// <param name="Flip">The event that caused this outcome; null for the initial outcome.</param>
 public sealed record RuleResult(Exchange Exchange, VerdictFlip? Flip)
 {
     public DateTimeOffset From => Flip?.Event.Envelope.Hlc.Time ?? DateTimeOffset.MinValue;

@@ -91,7 +91,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 /// <param name="Question">A description of the traced packet.</param>
 /// <param name="Judge">The tracer that evaluated the flows.</param>
 /// <param name="Verdict">The outcome in one sentence.</param>
-/// <param name="Packet">Null if there is no such packet: <paramref name="Verdict"/> says why.</param>
+/// <param name="Packet">Null if no packet could be traced; <paramref name="Verdict"/> gives the reason.</param>
 /// <param name="Answer">Null if the packet did not arrive.</param>
 /// <param name="Cause">The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</param>
 public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
@@ -103,14 +103,14 @@ public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<T
     /// <summary>Which node announces the target, and why; null unless an external client connects to a virtual IP.</summary>
     public string? Address { get; init; }
 
-    /// <summary>What features add to the verdict, a sentence each.</summary>
+    /// <summary>Notes from features on the verdict, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>Conditions that may soon drop such packets, such as a nearly full conntrack table.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 }
 
-/// <summary>A node whose flows were used, and their moment.</summary>
+/// <summary>A traced node, and the journal position from which its flows were read.</summary>
 public sealed record TracedNode(NodeName Node, long Ordering, DateTimeOffset Time, HistoryGap? Gap);
 
 /// <summary>The path of the packet or of its reply.</summary>
@@ -118,7 +118,7 @@ public sealed record TracedNode(NodeName Node, long Ordering, DateTimeOffset Tim
 public sealed record TracedJourney(ImmutableArray<TracedHop> Hops, string End);
 
 /// <summary>The path through one node's bridge.</summary>
-/// <param name="Out">Null if it ended there.</param>
+/// <param name="Out">The output port; null if the packet did not leave the bridge.</param>
 public sealed record TracedHop(NodeName Node, string In, ImmutableArray<TracedStep> Steps, string? Out);
 
 /// <summary>One table lookup.</summary>

@@ -14,7 +14,7 @@ public sealed record VerdictFlip(NodeHistory History, PastNode Node, RecordedEve
     /// <summary>Whether packets were answered from then on; for a brief fault, whether they were answered during it.</summary>
     public bool IsForBetter => After.IsAnswered;
 
-    /// <summary>The event, and what led to it.</summary>
+    /// <summary>Returns the event's cause chain.</summary>
     public async Task<CauseChain> FindCauseAsync(CancellationToken cancellationToken) =>
         ITraceStep.All.Select(step => step.CauseOf(this)).OfType<CauseChain>().FirstOrDefault()
             ?? await new Causes(History).OfEventAsync(Event, cancellationToken);
@@ -22,8 +22,8 @@ public sealed record VerdictFlip(NodeHistory History, PastNode Node, RecordedEve
 
 /// <summary>The history of a packet's verdict over a period.</summary>
 /// <param name="FirstTime">The start of the period.</param>
-/// <param name="First">At the beginning.</param>
-/// <param name="Last">At the end.</param>
+/// <param name="First">The verdict at the start of the period.</param>
+/// <param name="Last">The verdict at the end of the period.</param>
 /// <param name="Flips">Oldest first.</param>
 /// <param name="Events">The number of events replayed.</param>
 /// <param name="Gaps">Periods for which nothing was recorded.</param>
@@ -37,7 +37,7 @@ public sealed record VerdictHistory(
     /// <summary>Whether the source or target did not exist until the first verdict change.</summary>
     public bool BeginsWithFlip { get; init; }
 
-    /// <summary>What features add to <see cref="Last"/>, a sentence each.</summary>
+    /// <summary>Notes from features on the final verdict, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>The end of the period; null for the end of the journals.</summary>

@@ -41,7 +41,7 @@ public static class WhyReport
 public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Before, bool WasAnswered, string Now, bool IsAnswered, bool HasPacket,
     long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps) : ExtensibleAnswer
 {
-    /// <summary>What features add to <see cref="Now"/>, a sentence each.</summary>
+    /// <summary>Notes from features on the final verdict, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];
 
     /// <summary>The end of the period; null for the end of the journals.</summary>
@@ -60,10 +60,10 @@ public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Bef
 /// <param name="Time">The event's HLC time.</param>
 /// <param name="IsForBetter">Whether packets were answered from then on.</param>
 /// <param name="WasBrief">Whether the verdict was transient, and ended with this event.</param>
-/// <param name="IsDecisive">It led to the present verdict.</param>
+/// <param name="IsDecisive">Whether this event caused the final verdict.</param>
 /// <param name="Verdict">The new verdict.</param>
-/// <param name="Cause">The event itself first, then what led to it.</param>
-/// <param name="Remedy">What would undo it; null where nothing is wrong.</param>
+/// <param name="Cause">The cause chain, starting with this event.</param>
+/// <param name="Remedy">A suggested fix; null if none is needed or known.</param>
 /// <param name="Confirmed">Whether Open vSwitch gave the same verdicts for the flows before and after the event; null if not checked.</param>
 public sealed record WhyFlip(DateTimeOffset Time, NodeName Node, long Ordering, bool IsForBetter, bool WasBrief, bool IsDecisive,
     string Verdict, CauseChain Cause, string? Remedy, bool? Confirmed);

@@ -15,7 +15,7 @@ public sealed record MapNode(NodeName Node, string? State, bool IsKnown, Immutab
     /// <summary>The error if the node's journal can't be read; otherwise null.</summary>
     public string? Fault { get; init; }
 
-    /// <summary>How many of its peers it reaches without a tunnel.</summary>
+    /// <summary>The number of peers that are routed directly, without a tunnel.</summary>
     public int Direct { get; init; }
 
     /// <summary>Its paths to other nodes: <c>2 direct, 1 tunnel</c>.</summary>

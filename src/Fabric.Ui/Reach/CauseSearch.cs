@@ -34,7 +34,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex past, Rea
     /// <summary>The label of the period being searched; null if no search is running.</summary>
     public string? CurrentSpan { get; private set; }
 
-    /// <summary>How much of that time is read, in percent.</summary>
+    /// <summary>The percentage of that period that has been searched.</summary>
     public int Progress { get; private set; }
 
     public bool IsConfirming { get; private set; }

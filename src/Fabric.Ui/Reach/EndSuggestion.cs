@@ -11,7 +11,7 @@ namespace Fabric.Ui.Reach;
 /// <param name="Details">The node and addresses, to distinguish similar names.</param>
 public sealed record EndSuggestion(string Name, bool IsPod, string Details)
 {
-    /// <summary>Every node serves the same Services, unless it has just joined.</summary>
+    /// <summary>All nodes have the same Services, but one that has just joined may have none yet, so a few are tried.</summary>
     private const int MaxNodesTried = 3;
 
     /// <summary>All pods and Services of a moment, by name.</summary>

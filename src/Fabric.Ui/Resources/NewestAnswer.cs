@@ -5,7 +5,7 @@ using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Resources;
 
-/// <summary>Answers a question about the whole cluster from one node's journal.</summary>
+/// <summary>Runs a query for cluster-wide state against the most up-to-date node journal.</summary>
 internal static class NewestAnswer
 {
     private const int MaxTried = 3;

@@ -34,7 +34,6 @@ public sealed class ViewState : IDisposable
     /// <summary>The selected moment as a bound for journal queries; null for the latest.</summary>
     public EventBound? Bound => At is { } at ? new EventBound(null, at) : null;
 
-    /// <summary>The selected object, or null.</summary>
     public Selection? Selected => Selection.Parse(this[SelectionParameter]);
 
     /// <summary>A query parameter; null if it is absent.</summary>

@@ -63,7 +63,7 @@ internal sealed class TimelineReader(ClusterIndex past, DenialMarks denials)
         }
         catch (JournalException)
         {
-            // A damaged journal has no new marks. The map says what is wrong with it.
+            // Skip a damaged journal. The map reports the error.
         }
     }
 

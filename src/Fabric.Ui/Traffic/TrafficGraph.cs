@@ -6,13 +6,13 @@ using Fabric.Policy;
 namespace Fabric.Ui.Traffic;
 
 /// <summary>A workload, a Service, a namespace, a node or the outside, as a box of the traffic map.</summary>
-/// <param name="Filter">Selects its flows.</param>
+/// <param name="Filter">Matches the flow records of this vertex.</param>
 public sealed record TrafficVertex(string Name, string Kind, TrafficFilter Filter)
 {
     public const string Service = "Service", Namespace = "namespace";
 }
 
-/// <param name="Filter">Selects at least its flows.</param>
+/// <param name="Filter">Matches all flow records of this edge, and possibly others.</param>
 public sealed record TrafficEdge(
     TrafficVertex From, TrafficVertex To, TrafficVerdict Verdict, TrafficCounts Counts, ImmutableArray<string> Ports, TrafficFilter Filter)
 {
@@ -34,7 +34,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
 
     private static readonly TrafficVertex s_lookups = new("failed lookups", "DNS", new TrafficFilter { IsFailed = true, Port = 53 });
 
-    /// <param name="isCollapsed">Whether the boxes are namespaces; null: only if there are many workloads, and they are not all of one namespace.</param>
+    /// <param name="isCollapsed">Whether to group by namespace. If null, it does so only for many workloads in several namespaces.</param>
     public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool? isCollapsed)
     {
         // Omit kubelet probes, which would connect every node to every workload.

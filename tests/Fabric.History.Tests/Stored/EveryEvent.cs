@@ -6,10 +6,10 @@ using Fabric.Node.Tests;
 
 namespace Fabric.History.Tests;
 
-/// <summary>Writes a journal that has every event there is at least once, and ends with a node that has something of everything.</summary>
+/// <summary>Writes a journal that contains every event type, and whose final state has every part populated.</summary>
 internal static class EveryEvent
 {
-    /// <summary>Again after all others, because those took away what they had brought.</summary>
+    /// <summary>These events are written again at the end, because other samples undo their effects.</summary>
     private static readonly string[] s_lasting =
     [
         "agent-started-1", "rejoined-cluster-1", "drain-changed-1", "pod-cidrs-adopted-1", "bridge-configured-1", "pool-opened-1",
@@ -17,7 +17,7 @@ internal static class EveryEvent
         "address-assigned-1", "ofport-assigned-1", "attachment-ready-1",
     ];
 
-    /// <returns>What the events fold to.</returns>
+    /// <returns>The final state.</returns>
     public static async Task<NodeState> WriteAsync(string path)
     {
         await using var journal = SqliteNodeJournal.Open(path);

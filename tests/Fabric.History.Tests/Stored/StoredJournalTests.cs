@@ -8,7 +8,7 @@ using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
-/// <summary>Journals that earlier versions wrote, each with the state that it had then: they are read as they were meant.</summary>
+/// <summary>Journals written by earlier versions must still replay to the state that was recorded with them.</summary>
 public sealed class StoredJournalTests
 {
     private const string NewVersion = "FABRIC_STORE_JOURNAL";
@@ -46,7 +46,7 @@ public sealed class StoredJournalTests
     }
 
     /// <summary>
-    /// Fails for an event that no stored journal has. Then one is added, and those that are there stay as they are:
+    /// If an event type is in no stored journal, add a new journal and leave the existing ones unchanged:
     /// <c>FABRIC_STORE_JOURNAL=0.2.0 dotnet test tests/Fabric.History.Tests --filter StoredJournalTests</c> writes it.
     /// </summary>
     [Fact]
@@ -83,7 +83,7 @@ public sealed class StoredJournalTests
             JsonOf(state).ToJsonString(new JsonSerializerOptions { WriteIndented = true }) + "\n");
     }
 
-    /// <summary>What the state has lost; a later version may know more of it.</summary>
+    /// <summary>Lists the expected values that are missing or different. Later versions may add fields.</summary>
     private static IEnumerable<string> Missing(JsonNode? expected, JsonNode? actual, string at) => (expected, actual) switch
     {
         (JsonObject had, JsonObject has) => had.SelectMany(p => Missing(p.Value, has[p.Key], $"{at}.{p.Key}")),
@@ -98,7 +98,7 @@ public sealed class StoredJournalTests
 
     private static string Folder([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "Journals");
 
-    /// <summary>Opened as a copy: SQLite writes files beside one that it reads.</summary>
+    /// <summary>Opens a temporary copy, because SQLite creates files beside a database even to read it.</summary>
     private sealed class StoredJournal(DirectoryInfo folder, NodeHistory history) : IAsyncDisposable
     {
         public NodeHistory History { get; } = history;

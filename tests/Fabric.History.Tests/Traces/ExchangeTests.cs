@@ -65,7 +65,7 @@ public sealed class ExchangeTests : IAsyncLifetime
 
         var exchange = await AskAsync("default/web", "default/db", PacketProtocol.Tcp, false, _a, _b);
 
-        // What arrives from a node that is no member any more is refused by the Classifier.
+        // The Classifier drops packets from a node that is no longer a member.
         Assert.Equal("dropped on node-b in Classifier", exchange.ToString());
         Assert.False(exchange.HasArrived);
     }

@@ -3,7 +3,7 @@ using Fabric.Messages.Tests;
 
 namespace Fabric.History.Tests;
 
-/// <summary>A cause is planted among a hundred random histories' other events, and has to be found.</summary>
+/// <summary>Injects a fault among random unrelated events, and expects the replay to identify it.</summary>
 public sealed class VerdictsTests
 {
     private const int Histories = 100;
@@ -25,7 +25,7 @@ public sealed class VerdictsTests
             var random = new Random(seed);
             await using var world = await World.MakeAsync(random);
             var fault = (Fault)(seed % 5);
-            // Every third verdict flaps before it stays bad; every fourth has a second cause, which changes nothing any more.
+            // With every third seed, the fault flaps before it persists. Every fourth adds a second fault, which must not change the verdict.
             var expected = new List<Causation>();
             for (var flap = seed % 3 == 0 ? 2 : 0; flap > 0; flap--)
             {
@@ -78,11 +78,11 @@ public sealed class VerdictsTests
         Assert.True(story.Last.IsAnswered, story.Last.ToString());
     }
 
-    /// <summary>Flows follow from an entity's event, which is what was planted; what is found on a bridge follows from nothing.</summary>
+    /// <summary>The injected event: the cause of a flow change, or a drift event itself, which has no recorded cause.</summary>
     private static Causation CauseOf(VerdictFlip flip) =>
         flip.Event.Envelope.Causation ?? new Causation(flip.Event.Envelope.Stream, flip.Event.Envelope.SequenceNr);
 
-    /// <summary>Three nodes, a client and a server on two of them, and much else that goes on.</summary>
+    /// <summary>A cluster of three nodes, with a client and a server on different nodes, and unrelated churn.</summary>
     private sealed class World(Random random, WrittenNode[] nodes) : IAsyncDisposable
     {
         public const string ForeignFlow = "table=110, priority=999,ip,nw_dst=10.244.2.0/24 actions=drop";
@@ -118,7 +118,7 @@ public sealed class VerdictsTests
 
         private DateTimeOffset _began;
 
-        /// <summary>Things happen that do not concern the two.</summary>
+        /// <summary>Adds pod and tunnel events that don't affect the client or the server.</summary>
         public async Task LiveAsync(int count)
         {
             for (; count > 0; count--)

@@ -1,11 +1,11 @@
 namespace Fabric.History.Tests;
 
-/// <summary>One clock for all nodes of a written history; each event is a millisecond later.</summary>
+/// <summary>A fake clock shared by all nodes of a test. Each event advances it by a millisecond.</summary>
 internal sealed class WrittenClock
 {
     public DateTimeOffset Now { get; private set; } = WrittenNode.Start;
 
-    /// <summary>Nothing happens for a while.</summary>
+    /// <summary>Advances the clock without an event.</summary>
     public void Pass(TimeSpan time) => Now += time;
 
     public DateTimeOffset Next() => Now = Now.AddMilliseconds(1);

@@ -8,7 +8,7 @@ using Fabric.Services;
 
 namespace Fabric.History.Tests;
 
-/// <summary>A node whose journal is written by hand: the agent's own flow plan says what follows from its events.</summary>
+/// <summary>A node whose events the test writes. The agent's real flow plan derives the flows from them.</summary>
 internal sealed class WrittenNode : IAsyncDisposable
 {
     public static readonly DateTimeOffset Start = new(2026, 5, 4, 2, 0, 0, TimeSpan.Zero);
@@ -50,7 +50,7 @@ internal sealed class WrittenNode : IAsyncDisposable
         return node;
     }
 
-    /// <returns>The event that the flows follow from.</returns>
+    /// <returns>The event that caused the flow changes.</returns>
     public async Task<Causation> AttachAsync(string pod)
     {
         var port = new OfPort(++_lastPort);
@@ -94,7 +94,7 @@ internal sealed class WrittenNode : IAsyncDisposable
         return cause;
     }
 
-    /// <summary>Policies come to mean something else for this node's pods.</summary>
+    /// <summary>Records a change to the policies of this node's pods.</summary>
     public async Task<Causation> ChangePoliciesAsync(PoliciesChanged change)
     {
         var stream = PoliciesChanged.Stream(Name);
@@ -103,7 +103,7 @@ internal sealed class WrittenNode : IAsyncDisposable
         return cause;
     }
 
-    /// <summary>The node hears an event of one of the cluster's streams, of which it has a record.</summary>
+    /// <summary>Records the node's copy of an event from a cluster stream that it follows.</summary>
     public async Task<Causation> HearAsync<TState>(FollowedStream<TState> stream, PersistenceId source, IEvent e)
         where TState : class
     {
@@ -118,7 +118,7 @@ internal sealed class WrittenNode : IAsyncDisposable
             payload.RootElement.Clone(), e.Describe()));
     }
 
-    /// <summary>The node serves these from now on, for clients outside too. Its journal of Services has no other event.</summary>
+    /// <summary>Writes a Service journal with one event, which enables these Services, also for external clients.</summary>
     public async Task ServeAsync(params ServiceFrontend[] services)
     {
         var change = new ServicesChanged("the cluster's Services have been read", [.. services], [], []) { Scope = ServiceScope.All, AreRead = true };
@@ -133,7 +133,7 @@ internal sealed class WrittenNode : IAsyncDisposable
         Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(envelope.Stream, 0, [envelope], Durability.Process, []), default));
     }
 
-    /// <summary>Somebody's flows are found on the bridge; none: they are gone.</summary>
+    /// <summary>Records foreign flows on the bridge. An empty list records their removal.</summary>
     public Task<Causation> DriftAsync(bool repaired, params string[] flows) =>
         HappenAsync(FlowRecorder.Id("br-fabric"), new FlowEvent.DriftFound(flows.Length, [.. flows], 0, [], repaired));
 

@@ -3,7 +3,7 @@ using Fabric.Node.Tests;
 
 namespace Fabric.Ui.Tests.Hosting;
 
-/// <summary>The command as somebody types it: <c>fabric</c> starts the page's program in its own place.</summary>
+/// <summary>Runs <c>fabric ui</c> as a process. The CLI replaces itself with the web UI's executable.</summary>
 public sealed class CommandTests : IDisposable
 {
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(2);
@@ -25,7 +25,7 @@ public sealed class CommandTests : IDisposable
 
         Assert.Contains("_framework/start.js", page, StringComparison.Ordinal);
         Assert.Equal("The link works once. Ctrl-C stops the web UI.\n", await command.StandardError.ReadToEndAsync());
-        // It is the home folder too.
+        // The temporary folder is also the process's home directory.
         Assert.Empty(_folder.GetDirectories());
     }
 
@@ -94,7 +94,7 @@ public sealed class CommandTests : IDisposable
         return Process.Start(start)!;
     }
 
-    /// <returns>Or why there is none.</returns>
+    /// <returns>The printed link, or the error output if there is none.</returns>
     private static async Task<string> LinkAsync(Process command) =>
         await command.StandardOutput.ReadLineAsync().WaitAsync(s_patience) ?? await command.StandardError.ReadToEndAsync();
 

@@ -13,7 +13,7 @@ public sealed class NodeIndexTests
         var history = story.Source.Nodes.Single().History;
         var past = new ClusterIndex(story.Source);
         var first = history.Horizon.FirstTime!.Value;
-        // Back and forth, as a drag goes, and between full seconds too.
+        // Query out of order, as dragging the timeline does, and at fractions of a second.
         double[] moments = [0, 131, 1, 60, 60.013, 60.5, 61, 2, 125, 125.041, 126, 130, 3];
 
         foreach (var at in moments.Select(s => first.AddSeconds(s)))

@@ -25,7 +25,7 @@ public sealed class MapLayoutTests
 
         Assert.Equal([groups[17]], layout.Boxes.Where(b => b.IsOpen).Select(b => b.Group));
         Assert.Equal(200, layout.Boxes.Length);
-        // Lines end at the closed boxes of other nodes, and none goes from a box to itself.
+        // Lines end at the collapsed boxes of other nodes, and never connect a box to itself.
         Assert.NotNull(layout.Between("shop/pod-17-0", "shop/pod-3-0"));
         Assert.Null(layout.Between("shop/pod-3-0", "shop/pod-3-1"));
     }

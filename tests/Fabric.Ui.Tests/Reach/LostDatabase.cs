@@ -5,7 +5,7 @@ using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Tests.Reach;
 
-/// <summary>Two nodes' journals: default/web talks with default/db on the other node, until a policy names another port.</summary>
+/// <summary>Journals of two nodes: default/web can reach default/db until a policy update changes the allowed port.</summary>
 internal sealed class LostDatabase : IAsyncDisposable
 {
     public const string Client = "default/web";
@@ -20,10 +20,10 @@ internal sealed class LostDatabase : IAsyncDisposable
 
     public JournalSource Source { get; }
 
-    /// <summary>The last moment at which all was well.</summary>
+    /// <summary>The last moment at which the connection was allowed.</summary>
     public DateTimeOffset Whole { get; private init; }
 
-    /// <summary>The first moment at which the client was cut off.</summary>
+    /// <summary>The first moment at which the connection was denied.</summary>
     public DateTimeOffset Lost { get; private init; }
 
     public static async Task<LostDatabase> TellAsync()

@@ -29,7 +29,7 @@ public sealed class ViewTests : BunitContext
         view.WaitForAssertion(() => Assert.Equal("newer", view.Markup));
     }
 
-    /// <summary>Shows a word of the address. Without one it waits for an answer that can't be cancelled.</summary>
+    /// <summary>Shows a query parameter. If it is absent, waits for a result and ignores cancellation.</summary>
     private sealed class Echo : View
     {
         private string? _word;
