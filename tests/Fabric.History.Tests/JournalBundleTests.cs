@@ -20,12 +20,12 @@ public sealed class JournalBundleTests
     public async Task A_bundle_replays_like_the_original_journal()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, null, null, null);
+        await using var imported = await RoundTripAsync(sample, original, null, null, null);
 
-        Assert.Equal(here.Horizon with { SizeBytes = 0 }, there.Horizon with { SizeBytes = 0 });
-        await SameStatesAsync(here, there, 1);
+        Assert.Equal(original.Horizon with { SizeBytes = 0 }, imported.Horizon with { SizeBytes = 0 });
+        await AssertSameStatesAsync(original, imported, 1);
     }
 
     [Theory]
@@ -35,16 +35,16 @@ public sealed class JournalBundleTests
     public async Task A_range_has_the_state_at_its_beginning_and_whole_streams(int? since, int? until)
     {
         await using var sample = await SampleJournal.MakeAsync();
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, since, until, null);
+        await using var imported = await RoundTripAsync(sample, original, since, until, null);
 
-        Assert.Equal((since ?? 1, until ?? here.Horizon.LastOrdering), (there.Horizon.FirstOrdering, there.Horizon.LastOrdering));
-        await SameStatesAsync(here, there, since ?? 1);
-        await foreach (var e in here.EventsAsync(1, until ?? long.MaxValue, s_none))
+        Assert.Equal((since ?? 1, until ?? original.Horizon.LastOrdering), (imported.Horizon.FirstOrdering, imported.Horizon.LastOrdering));
+        await AssertSameStatesAsync(original, imported, since ?? 1);
+        await foreach (var e in original.EventsAsync(1, until ?? long.MaxValue, s_none))
         {
             var numbers = new List<long>();
-            await foreach (var other in there.StreamAsync(e.Envelope.Stream, 1, s_none))
+            await foreach (var other in imported.StreamAsync(e.Envelope.Stream, 1, s_none))
                 numbers.Add(other.Envelope.SequenceNr);
             Assert.Equal(e.Ordering >= (since ?? 1), numbers.Contains(e.Envelope.SequenceNr));
         }
@@ -54,19 +54,19 @@ public sealed class JournalBundleTests
     public async Task An_export_since_a_time_includes_the_state_at_that_time()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
-        var (first, last) = (here.Horizon.FirstTime!.Value, here.Horizon.LastTime!.Value);
-        Assert.Null(await JournalBundle.FindStartAsync(here, first, s_none));
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
+        var (first, last) = (original.Horizon.FirstTime!.Value, original.Horizon.LastTime!.Value);
+        Assert.Null(await JournalBundle.FindStartAsync(original, first, s_none));
 
         foreach (var time in (DateTimeOffset[])[first + (last - first) / 2, last.AddHours(1)])
         {
-            var beginning = await JournalBundle.FindStartAsync(here, time, s_none);
-            await using var there = await ThereAsync(sample, here, beginning!.Ordering, null, null);
+            var beginning = await JournalBundle.FindStartAsync(original, time, s_none);
+            await using var imported = await RoundTripAsync(sample, original, beginning!.Ordering, null, null);
 
-            Assert.True(there.Horizon.FirstOrdering > 1);
-            Assert.True(await there.FirstStateTimeAsync(s_none) <= time);
+            Assert.True(imported.Horizon.FirstOrdering > 1);
+            Assert.True(await imported.FirstStateTimeAsync(s_none) <= time);
             var at = new EventBound(null, time);
-            Assert.Equal((await here.StateAsync(at, s_none)).State.Ordering, (await there.StateAsync(at, s_none)).State.Ordering);
+            Assert.Equal((await original.StateAsync(at, s_none)).State.Ordering, (await imported.StateAsync(at, s_none)).State.Ordering);
         }
     }
 
@@ -80,15 +80,15 @@ public sealed class JournalBundleTests
         await AppendFlowsAsync(sample, flow, cause);
         await sample.Node.HappenAsync(Port.Id(SampleNode.Nameless), "r3", 61_000, new PortEvent.DetachDelayed(
             3, "removal", "web-0 of default on node-b (10.244.2.7) is in the way of c0ffee, says 192.0.2.11"));
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, null, null, "secret");
+        await using var imported = await RoundTripAsync(sample, original, null, null, "secret");
 
-        var bytes = File.ReadAllBytes(there.Path);
+        var bytes = File.ReadAllBytes(imported.Path);
         foreach (var name in (string[])["web-0", "default", "node-a", "node-b", "c0ffee", "4f1d3f3b0c5e", "10.244.1.", "10.244.2.", "192.0.2.",
                      "02:00:00:00:00:40", $"{cause.Id:x}"])
-            Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} is still there");
-        var (was, now) = ((await here.StateAsync((EventBound?)null, s_none)).State, (await there.StateAsync((EventBound?)null, s_none)).State);
+            Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} was not redacted");
+        var (was, now) = ((await original.StateAsync((EventBound?)null, s_none)).State, (await imported.StateAsync((EventBound?)null, s_none)).State);
         Assert.Equal(was.Ports.Values.Select(p => p.Stage).Order(), now.Ports.Values.Select(p => p.Stage).Order());
         var block = Assert.Single(now.PodCidrs);
         Assert.All(now.Ports.Values.SelectMany(p => p.Addresses), a => Assert.True(block.Contains(a.Address)));
@@ -96,7 +96,7 @@ public sealed class JournalBundleTests
         Assert.Equal(now.Ports.Keys.Order(), now.Pools.Values.Single().Allocator.Held.Keys.Order());
         // The cookie refers to the port's pseudonym, and the flow matches the port's redacted address.
         var web = now.Ports.Single(p => p.Value.Request!.Pod is not null);
-        var text = Assert.Single(await there.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;
+        var text = Assert.Single(await imported.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;
         Assert.Contains($"cookie={new Cookie(FlowKind.Pod, (ulong)CauseSet.Of(Port.Id(web.Key)).Id)},", text, StringComparison.Ordinal);
         Assert.Contains($"nw_src={web.Value.Addresses[0].Address} ", text, StringComparison.Ordinal);
     }
@@ -105,11 +105,11 @@ public sealed class JournalBundleTests
     public async Task The_initial_snapshot_of_a_redacted_range_uses_the_same_pseudonyms()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
-        await using var part = await ThereAsync(sample, here, 12, null, "secret");
-        await using var all = await ThereAsync(sample, here, null, null, "secret");
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var part = await RoundTripAsync(sample, original, 12, null, "secret");
+        await using var all = await RoundTripAsync(sample, original, null, null, "secret");
 
-        await SameStatesAsync(all, part, 12);
+        await AssertSameStatesAsync(all, part, 12);
         Assert.True(File.ReadAllBytes(part.Path).AsSpan().IndexOf("web-0"u8) < 0);
     }
 
@@ -117,10 +117,10 @@ public sealed class JournalBundleTests
     public async Task Pseudonyms_are_stable_for_one_key_and_differ_between_keys()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
-        await using var one = await ThereAsync(sample, here, null, null, "a");
-        await using var again = await ThereAsync(sample, here, null, null, "a");
-        await using var other = await ThereAsync(sample, here, null, null, "b");
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var one = await RoundTripAsync(sample, original, null, null, "a");
+        await using var again = await RoundTripAsync(sample, original, null, null, "a");
+        await using var other = await RoundTripAsync(sample, original, null, null, "b");
 
         var states = new List<NodeState>();
         foreach (var history in (NodeHistory[])[one, again, other])
@@ -135,23 +135,23 @@ public sealed class JournalBundleTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         var services = await WriteServicesAsync(sample);
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, null, null, null);
-        Assert.Empty((await ServiceHistory.AtAsync(there.Path, null, s_none)).State.ChangesSince(services));
-        Assert.Empty(JournalCheck.Run(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.Name), s_none).Findings);
+        await using var imported = await RoundTripAsync(sample, original, null, null, null);
+        Assert.Empty((await ServiceHistory.AtAsync(imported.Path, null, s_none)).State.ChangesSince(services));
+        Assert.Empty(JournalCheck.Run(Path.Combine(Path.GetDirectoryName(imported.Path)!, ServiceHistory.Name), s_none).Findings);
 
         // Earlier releases unpack the whole bundle into one file.
         var bundle = sample.FileBeside("whole.gz");
-        await JournalBundle.ExportAsync(here, bundle, null, null, null, s_none);
+        await JournalBundle.ExportAsync(original, bundle, null, null, null, s_none);
         var whole = sample.FileBeside("whole.db");
         await using (var from = new GZipStream(File.OpenRead(bundle), CompressionMode.Decompress))
         await using (var to = File.Create(whole))
             await from.CopyToAsync(to);
-        Assert.True(new FileInfo(whole).Length > new FileInfo(there.Path).Length);
+        Assert.True(new FileInfo(whole).Length > new FileInfo(imported.Path).Length);
         Assert.Empty(JournalCheck.Run(whole, s_none).Findings);
         await using var read = await NodeHistory.OpenAsync(whole, s_none);
-        await SameStatesAsync(here, read, 1);
+        await AssertSameStatesAsync(original, read, 1);
     }
 
     [Fact]
@@ -159,16 +159,16 @@ public sealed class JournalBundleTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         await WriteServicesAsync(sample);
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, null, null, "secret");
+        await using var imported = await RoundTripAsync(sample, original, null, null, "secret");
 
-        var bytes = File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(there.Path)!, ServiceHistory.Name));
+        var bytes = File.ReadAllBytes(Path.Combine(Path.GetDirectoryName(imported.Path)!, ServiceHistory.Name));
         foreach (var name in (string[])["shop", "default", "node-a", "10.244.1.", "10.96.0."])
-            Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} is still there");
-        var web = Assert.Single((await ServiceHistory.AtAsync(there.Path, null, s_none)).State.Frontends);
+            Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} was not redacted");
+        var web = Assert.Single((await ServiceHistory.AtAsync(imported.Path, null, s_none)).State.Frontends);
         Assert.Equal((1u, "http", (ushort)80), (web.Id, web.PortName, web.Port));
-        var pod = (await there.StateAsync((EventBound?)null, s_none)).State.Ports.Values.Single(p => p.Request!.Pod is not null);
+        var pod = (await imported.StateAsync((EventBound?)null, s_none)).State.Ports.Values.Single(p => p.Request!.Pod is not null);
         Assert.Equal(new ServiceEndpoint(pod.Addresses[0].Address, 8080, EndpointUse.Cluster | EndpointUse.Local), Assert.Single(web.Endpoints));
     }
 
@@ -185,16 +185,16 @@ public sealed class JournalBundleTests
         using var payload = JsonDocument.Parse(ClusterEvents.Catalog.Encode(moved));
         await sample.Node.HappenAsync(ClusterObserver.Id(source), "-", 62_000, new ClusterEventObserved(
             source, 5, ClusterEvents.Catalog.ManifestOf(moved), state.Hlc, payload.RootElement.Clone(), moved.Describe()));
-        await using var here = await NodeHistory.OpenAsync(sample.Path, s_none);
+        await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        await using var there = await ThereAsync(sample, here, null, null, "secret");
+        await using var imported = await RoundTripAsync(sample, original, null, null, "secret");
 
         // Match whole words, because a pseudonym may start with one of these names.
-        var text = Encoding.Latin1.GetString(File.ReadAllBytes(there.Path));
+        var text = Encoding.Latin1.GetString(File.ReadAllBytes(imported.Path));
         foreach (var name in (string[])["shop", "smtp", "node-a", "node-b", "node-c", "node-x", "192.0.2."])
-            Assert.False(Regex.IsMatch(text, $@"{Regex.Escape(name)}\b"), $"{name} is still there");
-        var was = await (await PastAnswers.AtAsync(here, null, s_none)).AddressesAsync(s_none);
-        var now = await (await PastAnswers.AtAsync(there, null, s_none)).AddressesAsync(s_none);
+            Assert.False(Regex.IsMatch(text, $@"{Regex.Escape(name)}\b"), $"{name} was not redacted");
+        var was = await (await PastAnswers.AtAsync(original, null, s_none)).AddressesAsync(s_none);
+        var now = await (await PastAnswers.AtAsync(imported, null, s_none)).AddressesAsync(s_none);
         Assert.Equal(was.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order(), now.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order());
         Assert.Equal(was.Nodes!.Value.Select(n => n.State).Order(), now.Nodes!.Value.Select(n => n.State).Order());
     }
@@ -203,7 +203,7 @@ public sealed class JournalBundleTests
     public async Task An_invalid_bundle_is_rejected_and_leaves_no_files()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        var folder = sample.FileBeside("there");
+        var folder = sample.FileBeside("imported");
 
         var refused = await Assert.ThrowsAsync<HistoryException>(() => JournalBundle.UnpackAsync(sample.Path, folder, s_none));
 
@@ -248,22 +248,22 @@ public sealed class JournalBundleTests
         return state;
     }
 
-    private static async Task<NodeHistory> ThereAsync(SampleJournal sample, NodeHistory here, long? since, long? until, string? secret)
+    private static async Task<NodeHistory> RoundTripAsync(SampleJournal sample, NodeHistory original, long? since, long? until, string? secret)
     {
         var name = Guid.NewGuid().ToString("N");
         var bundle = sample.FileBeside($"{name}.gz");
-        await JournalBundle.ExportAsync(here, bundle, since is { } s ? new EventBound(s, null) : null,
+        await JournalBundle.ExportAsync(original, bundle, since is { } s ? new EventBound(s, null) : null,
             until is { } u ? new EventBound(u, null) : null, secret is null ? null : Redaction.WithKey(secret), s_none);
         var path = await JournalBundle.UnpackAsync(bundle, sample.FileBeside(name), s_none);
         Assert.Empty(JournalCheck.Run(path, s_none).Findings);
         return await NodeHistory.OpenAsync(path, s_none);
     }
 
-    private static async Task SameStatesAsync(NodeHistory here, NodeHistory there, long from)
+    private static async Task AssertSameStatesAsync(NodeHistory original, NodeHistory imported, long from)
     {
-        for (var at = new EventBound(from, null); at.Ordering <= there.Horizon.LastOrdering; at = new EventBound(at.Ordering + 1, null))
+        for (var at = new EventBound(from, null); at.Ordering <= imported.Horizon.LastOrdering; at = new EventBound(at.Ordering + 1, null))
         {
-            var (one, other) = ((await here.StateAsync(at, s_none)).State, (await there.StateAsync(at, s_none)).State);
+            var (one, other) = ((await original.StateAsync(at, s_none)).State, (await imported.StateAsync(at, s_none)).State);
             Assert.Equal(NodeStateSnapshot.Of(one).Payload.ToArray(), NodeStateSnapshot.Of(other).Payload.ToArray());
         }
     }

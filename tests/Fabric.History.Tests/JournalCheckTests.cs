@@ -52,7 +52,7 @@ public sealed class JournalCheckTests
         await sample.Journal.SaveSnapshotAsync(NodeStateSnapshot.Of(sample.Node.State), s_none);
         await sample.CloseAsync();
         var intact = File.ReadAllBytes(sample.Path);
-        var told = await TellAsync(sample.Path);
+        var contents = await DumpAsync(sample.Path);
         var found = 0;
         for (var at = 101; at < intact.Length; at += 499)
         {
@@ -62,7 +62,7 @@ public sealed class JournalCheckTests
             if (IsFound(sample.Path))
                 found++;
             else
-                Assert.True(told == await TellAsync(sample.Path), $"the byte at {at} changes what is read, and is not found");
+                Assert.True(contents == await DumpAsync(sample.Path), $"the byte at {at} changes what is read, and is not found");
         }
         Assert.True(found > 0);
     }
@@ -98,13 +98,13 @@ public sealed class JournalCheckTests
         }
     }
 
-    private static async Task<string> TellAsync(string path)
+    private static async Task<string> DumpAsync(string path)
     {
-        var told = new StringBuilder();
+        var contents = new StringBuilder();
         await using var history = await NodeHistory.OpenAsync(path, s_none);
         await foreach (var e in history.EventsAsync(1, long.MaxValue, s_none))
-            told.Append($"{e.Ordering} {e.Envelope.Stream}#{e.Envelope.SequenceNr} {e.Envelope.Hlc} {e.Event.Describe()}\n");
+            contents.Append($"{e.Ordering} {e.Envelope.Stream}#{e.Envelope.SequenceNr} {e.Envelope.Hlc} {e.Event.Describe()}\n");
         var state = (await history.StateAsync((EventBound?)null, s_none)).State;
-        return told.Append(Encoding.UTF8.GetString(NodeStateSnapshot.Of(state).Payload.Span)).ToString();
+        return contents.Append(Encoding.UTF8.GetString(NodeStateSnapshot.Of(state).Payload.Span)).ToString();
     }
 }

@@ -6,7 +6,7 @@ namespace Fabric.History.Tests;
 public sealed class JournalLockTests
 {
     [Fact]
-    public async Task Another_program_does_not_delete_the_log_of_a_journal_that_its_writer_has_also_read()
+    public async Task Another_process_keeps_the_WAL_after_the_writer_has_read_its_own_journal()
     {
         await using var sample = await SampleJournal.MakeAsync();
         await using var writer = SqliteNodeJournal.Open(sample.Path);

@@ -10,7 +10,7 @@ public sealed class NodeHistoryTests
     private static readonly CancellationToken s_none = CancellationToken.None;
 
     [Fact]
-    public async Task The_state_at_each_event_is_what_the_node_had_then()
+    public async Task The_state_at_each_event_equals_the_live_state_at_that_time()
     {
         await using var sample = await SampleJournal.MakeAsync();
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
@@ -101,11 +101,11 @@ public sealed class NodeHistoryTests
         var inside = await history.MomentAsync(new EventBound(null, from.AddSeconds(10)), s_none);
         var before = await history.MomentAsync(new EventBound(null, from.AddSeconds(-1)), s_none);
         // The event that reports the gap was written 5 ms later.
-        var untold = await history.MomentAsync(new EventBound(null, to.AddMilliseconds(4)), s_none);
+        var beforeReport = await history.MomentAsync(new EventBound(null, to.AddMilliseconds(4)), s_none);
         var after = await history.MomentAsync(new EventBound(null, to.AddMilliseconds(5)), s_none);
 
         Assert.Equal(new HistoryGap(from, to, "disk full"), inside.Gap);
-        Assert.Equal(inside.Gap, untold.Gap);
+        Assert.Equal(inside.Gap, beforeReport.Gap);
         Assert.Null(before.Gap);
         Assert.Null(after.Gap);
     }

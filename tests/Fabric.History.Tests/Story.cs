@@ -41,7 +41,7 @@ internal sealed class Story : IAsyncDisposable
         var story = new Story();
         await story.JoinAsync();
         await story.AttachAsync(Web, new PodRef("default", "web-0", "0b9a"), "r1", 1_000);
-        await story.MeetAsync(3_000);
+        await story.AddPeerAsync(3_000);
         await story.DetachAsync(Web, "r2", 60_000);
         await story.FailAsync(Db, new PodRef("default", "db-0", "77c1"), "r3", 125_000);
         await story.AttachAsync(Db, new PodRef("default", "db-0", "77c1"), "r4", 126_000);
@@ -74,7 +74,7 @@ internal sealed class Story : IAsyncDisposable
         await ProgramAsync(20, null, Last(BridgeId));
     }
 
-    private async Task MeetAsync(int at)
+    private async Task AddPeerAsync(int at)
     {
         var peer = new NodeName("node-b");
         var up = await CopyAsync(Members, 6, "member-up/1", at, null, "node node-b is up: its lease is held", Node("node-b", "3e4f"));

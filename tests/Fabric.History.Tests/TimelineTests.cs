@@ -40,13 +40,13 @@ public sealed class TimelineTests
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
 
-        var holders = await new AddressHistory(history).OfAsync(IpAddress.Parse("10.244.1.3"), s_none);
+        var assignments = await new AddressHistory(history).OfAsync(IpAddress.Parse("10.244.1.3"), s_none);
 
-        Assert.Equal([Story.Web, Story.Db, Story.Db], holders.Select(h => h.Attachment));
+        Assert.Equal([Story.Web, Story.Db, Story.Db], assignments.Select(h => h.Attachment));
         Assert.Equal(["detach requested: CNI DEL", "attachment failed at interface: the pod's namespace is gone", null],
-            holders.Select(h => h.Why));
-        Assert.Equal(Story.Start.AddMilliseconds(1001), holders[0].From);
-        Assert.Equal(Story.Start.AddMilliseconds(60_013), holders[0].To);
-        Assert.Null(holders[2].To);
+            assignments.Select(h => h.Why));
+        Assert.Equal(Story.Start.AddMilliseconds(1001), assignments[0].From);
+        Assert.Equal(Story.Start.AddMilliseconds(60_013), assignments[0].To);
+        Assert.Null(assignments[2].To);
     }
 }

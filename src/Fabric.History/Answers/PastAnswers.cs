@@ -64,7 +64,7 @@ public sealed class PastAnswers
     {
         var members = await PastMembers.ReadAsync(_history.Journal, _at.State.Ordering, cancellationToken)
             ?? throw new HistoryException($"the journal at {_history.Path} has no cluster membership at #{_at.State.Ordering}: "
-                + "this node had not read that yet, or retention has dropped it; fabric events --kind observed shows what is left");
+                + "this node had not received it yet, or retention has dropped it; fabric events --kind observed shows what is left");
         var asOf = _at.AsOf is { StoppedAt: null } complete ? complete with { StoppedAt = members.StoppedAt } : _at.AsOf;
         return new MembersAnswer(
             _at.At, _at.Node, null, PeerAnswers.Members(members.WithPodCidrs(_at.State), members.State.Singleton?.Node), asOf);

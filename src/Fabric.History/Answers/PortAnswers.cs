@@ -28,8 +28,8 @@ public static class PortAnswers
             h.Key, "used", h.Value, at.State.Ports.GetValueOrDefault(h.Value)?.Request?.Pod,
             times.GetValueOrDefault(h.Value)?.AddressSince.TryGetValue(h.Key, out var since) == true ? since : null));
         var entries = used.Concat(quarantined.Select(r => new AddressEntry(r.Key, "resting", null, null, r.Value)));
-        var inBlock = allocator.Holders.Keys.Concat(quarantined.Select(r => r.Key)).Count(a => pool.Cidr?.Contains(a) == true);
-        return new PoolEntry(id, pool.Cidr, allocator.Holders.Count, CountFree(pool, inBlock), quarantined.Length,
+        var unavailable = allocator.Holders.Keys.Concat(quarantined.Select(r => r.Key)).Count(a => pool.Cidr?.Contains(a) == true);
+        return new PoolEntry(id, pool.Cidr, allocator.Holders.Count, CountFree(pool, unavailable), quarantined.Length,
             [.. entries.OrderBy(e => e.Address)]);
     }
 

@@ -54,8 +54,8 @@ public static class JournalBundle
             await history.CopyAsync(copies[0], range, redaction, cancellationToken);
             foreach (var (journal, copy) in FeatureJournal.All.Zip(copies.Skip(1)))
             {
-                if (await CopyAsync(journal, history, range, until?.Time, copy, redaction, cancellationToken) is { } fault)
-                    missing.Add($"the journal of {journal.Title} is not in the bundle: {fault}");
+                if (await CopyAsync(journal, history, range, until?.Time, copy, redaction, cancellationToken) is { } error)
+                    missing.Add($"the journal of {journal.Title} is not in the bundle: {error}");
             }
             await using var to = new GZipStream(new FileStream(bundle, FileMode.CreateNew), CompressionLevel.Fastest);
             foreach (var file in copies.Where(File.Exists))
@@ -125,10 +125,14 @@ public static class JournalBundle
             var end = await journal.AtAsync(featureHistory, until, cancellationToken);
             var begin = range.After < history.Horizon.FirstOrdering ? null : await journal.AtAsync(
                 featureHistory, (await history.MomentAsync(new EventBound(range.After, null), cancellationToken)).Time, cancellationToken);
-            if (end is null or { Ordering: 0 })
-                return end is null ? "its retention has dropped the events of that period" : null;
-            await featureHistory.CopyAsync(copy, begin is null or { Ordering: 0 } ? new JournalRange(0, end.Ordering, null, null)
-                : new JournalRange(begin.Ordering, end.Ordering, journal.ToSnapshot(begin.State, begin.Ordering), null), redaction, cancellationToken);
+            if (end is null)
+                return "its retention has dropped the events of that period";
+            if (end.Ordering == 0)
+                return null;
+            var featureRange = begin is null or { Ordering: 0 }
+                ? new JournalRange(0, end.Ordering, null, null)
+                : new JournalRange(begin.Ordering, end.Ordering, journal.ToSnapshot(begin.State, begin.Ordering), null);
+            await featureHistory.CopyAsync(copy, featureRange, redaction, cancellationToken);
             return null;
         }
         catch (JournalException e)

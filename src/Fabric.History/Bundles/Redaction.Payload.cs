@@ -21,10 +21,14 @@ public sealed partial class Redaction
     /// <summary>
     /// Redacts a dictionary key. Snapshots name ports and tunnels only in keys, so these are redacted as stream ids, which also maps their flow cookies.
     /// </summary>
-    internal string Key(string text, Type type, Sensitive kind) =>
-        type == typeof(AttachmentId) ? Stream(new PersistenceId(Port.PersistenceKind, text)).Key
-        : type == typeof(NodeName) ? Stream(new PersistenceId(Tunnel.PersistenceKind, text)).Key
-        : Value(text, type, kind);
+    internal string Key(string text, Type type, Sensitive kind)
+    {
+        if (type == typeof(AttachmentId))
+            return Stream(new PersistenceId(Port.PersistenceKind, text)).Key;
+        if (type == typeof(NodeName))
+            return Stream(new PersistenceId(Tunnel.PersistenceKind, text)).Key;
+        return Value(text, type, kind);
+    }
 
     internal long FlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.Number(id));
 
@@ -62,9 +66,14 @@ public sealed partial class Redaction
         NetworkName.TryParse(name, null, out _) ? Stream(new PersistenceId(Owners.NetworkKind, name)).Key : RedactIdentifier(name);
 
     /// <summary>Redacts <c>NAMESPACE/NAME</c>, which has the suffix <c>@NETWORK</c> on a virtual network.</summary>
-    private string PodKey(string key) => key.Split('/') is [var ns, var name]
-        ? $"{MapName("ns", ns)}/{MapName("pod", name.Split('@')[0])}{(name.IndexOf('@') is > 0 and var network ? RedactIdentifier(name[network..]) : "")}"
-        : RedactIdentifier(key);
+    private string PodKey(string key)
+    {
+        if (key.Split('/') is not [var ns, var name])
+            return RedactIdentifier(key);
+        var pod = $"{MapName("ns", ns)}/{MapName("pod", name.Split('@')[0])}";
+        var suffixStart = name.IndexOf('@');
+        return suffixStart > 0 ? pod + RedactIdentifier(name[suffixStart..]) : pod;
+    }
 
     /// <summary>A selector, such as the name of a set. Its labels get the same pseudonyms as in objects.</summary>
     private string Selector(string text) => ReplaceParts(text, SelectorValues(), RedactIdentifier, match =>

@@ -75,7 +75,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
         Stream = Stream(e.Stream),
         CommitId = Commit(e.CommitId),
         Causation = e.Causation is { } cause ? new Causation(Stream(cause.Stream), cause.SequenceNr) : null,
-        ObjectRef = Object(e.ObjectRef),
+        ObjectRef = RedactObject(e.ObjectRef),
         Payload = RedactJson(e.Payload, StoredTypes.Find(e.Manifest)),
         Event = null,
     };
@@ -116,7 +116,7 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     // CONTAINER/IFNAME
     private string Attachment(string text) => text.IndexOf('/') is > 0 and var end ? Id(text[..end]) + RedactIdentifier(text[end..]) : Id(text);
 
-    private ObjectRef? Object(ObjectRef? o) => o is null ? null : o with
+    private ObjectRef? RedactObject(ObjectRef? o) => o is null ? null : o with
     {
         Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = Id(o.Uid),
     };

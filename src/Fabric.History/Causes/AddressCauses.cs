@@ -53,13 +53,19 @@ public sealed class AddressCauses(NodeHistory history)
     {
         if (past.State.Bridge.Configured is not { } bridge)
             return [];
-        var role = bridge.Vteps.Contains(address) ? "this node's own address, at which its tunnels end"
-            : ReservedRole(bridge.PodCidrs, address) is { } reserved ? $"{reserved} this node's block"
-            : OwnAddresses.Of(bridge).Contains(address) ? "this node's own address" : null;
-        if (role is null)
+        if (LocalRole(bridge, address) is not { } role)
             return [];
         var configured = await LastAsync(Bridge.Id(bridge.Bridge), past.Moment, e => e is BridgeEvent.BridgeConfigured, cancellationToken);
         return [new AddressFinding($"{address} is {role}", await ChainAsync(configured, cancellationToken))];
+    }
+
+    private static string? LocalRole(BridgeEvent.BridgeConfigured bridge, IpAddress address)
+    {
+        if (bridge.Vteps.Contains(address))
+            return "this node's own address, at which its tunnels end";
+        if (ReservedRole(bridge.PodCidrs, address) is { } reserved)
+            return $"{reserved} this node's block";
+        return OwnAddresses.Of(bridge).Contains(address) ? "this node's own address" : null;
     }
 
     private async Task<List<AddressFinding>> FindOnPeersAsync(IpAddress address, PastState past, CancellationToken cancellationToken)
@@ -89,11 +95,13 @@ public sealed class AddressCauses(NodeHistory history)
         var found = new List<AddressFinding>();
         foreach (var (pool, state) in past.State.Pools.Where(p => p.Value.Cidr is { } cidr && cidr.Contains(address)))
         {
-            var text = state.Allocator.Holders.TryGetValue(address, out var holder)
-                ? $"{address} is held in {pool} for {holder}, which is not attached"
-                : state.Subnet?.IsReserved(address) == true
-                    ? $"{address} is reserved in {state.Subnet}"
-                    : $"{address} is free: it is in this node's block {state.Cidr}, and no pod has it";
+            string text;
+            if (state.Allocator.Holders.TryGetValue(address, out var owner))
+                text = $"{address} is held in {pool} for {owner}, which is not attached";
+            else if (state.Subnet?.IsReserved(address) == true)
+                text = $"{address} is reserved in {state.Subnet}";
+            else
+                text = $"{address} is free: it is in this node's block {state.Cidr}, and no pod has it";
             var opened = await LastAsync(pool, past.Moment, e => e is PoolEvent.PoolOpened, cancellationToken);
             found.Add(new AddressFinding(text, await ChainAsync(opened, cancellationToken)));
         }
@@ -116,13 +124,13 @@ public sealed class AddressCauses(NodeHistory history)
         foreach (var block in blocks.Where(b => b.Contains(address)))
         {
             if (address == block.Network)
-                return "the first address, which no pod gets, of";
+                return "the reserved network address of";
             if (address == block.At(1))
                 return "the gateway of";
             if (address == block.At(2))
                 return "the node itself, as its pods see it, in";
             if (!block.IsV6 && address == block.Last)
-                return "the broadcast address, which no pod gets, of";
+                return "the reserved broadcast address of";
         }
         return null;
     }

@@ -105,12 +105,15 @@ public sealed class Causes(NodeHistory history)
         bool InternsCause(RecordedEvent e) => e.Event is not FlowEvent and IInterningEvent interning && interning.Texts.Any(t => t.Id == cause);
     }
 
-    // A virtual network has no stream of its own on a node. Its events are in the NodeNetworks stream.
-    private async Task<IEnumerable<PersistenceId>> StreamsOfAsync(PersistenceId owner, CancellationToken cancellationToken) =>
-        Owners.FeatureOf(owner) is { } feature ? await feature.StreamsOfAsync(history, owner, cancellationToken)
-        : owner.Kind == Owners.NetworkKind
-            ? await history.StreamsAsync($"{NodeNetworks.PersistenceKind}/", cancellationToken)
-            : [owner];
+    private async Task<IEnumerable<PersistenceId>> StreamsOfAsync(PersistenceId owner, CancellationToken cancellationToken)
+    {
+        if (Owners.FeatureOf(owner) is { } feature)
+            return await feature.StreamsOfAsync(history, owner, cancellationToken);
+        // A virtual network has no stream of its own on a node. Its events are in the NodeNetworks stream.
+        if (owner.Kind == Owners.NetworkKind)
+            return await history.StreamsAsync($"{NodeNetworks.PersistenceKind}/", cancellationToken);
+        return [owner];
+    }
 
     /// <summary>Finds the OpenFlow bundle that added a flow: the last one that interned its text, or an earlier one if that is newer than the state.</summary>
     private async Task<RecordedEvent?> FindBundleAsync(long flow, long since, NodeState state, CancellationToken cancellationToken)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -24,9 +23,9 @@ public sealed class FlowFinder(NodeHistory history)
             return await ExplainNoMatchAsync(query, past, cancellationToken);
         // Flows with the same cookie from the same bundle have one cause: look it up once.
         var orderings = await history.TextOrderingsAsync([.. matching.Select(t => t.Key)], cancellationToken);
-        var groups = matching.GroupBy(t => (Flow.Parse(t.Value).Cookie, orderings.GetValueOrDefault(t.Key))).ToList();
+        var groups = matching.GroupBy(t => (Flow.Parse(t.Value).Cookie, Ordering: orderings.GetValueOrDefault(t.Key))).ToList();
         var findings = ImmutableArray.CreateBuilder<FlowFinding>();
-        foreach (var group in groups.OrderByDescending(g => g.Key.Item2).Take(MaxCauses))
+        foreach (var group in groups.OrderByDescending(g => g.Key.Ordering).Take(MaxCauses))
         {
             var cause = await _causes.OfFlowAsync(group.First().Value, group.Key.Cookie, past.State, cancellationToken);
             findings.Add(new FlowFinding([.. group.Select(t => t.Value).Order(StringComparer.Ordinal)], cause.Owner, cause.Words, cause.Chain));
@@ -48,9 +47,12 @@ public sealed class FlowFinder(NodeHistory history)
 
     private static string UnknownFlowMessage(FlowQuery query, bool isDrift)
     {
-        var message = query.Cookie is not { } cookie ? "Fabric programmed no such flow"
-            : Cookie.TryRead(cookie, out _) ? $"0x{cookie.ToString("x", CultureInfo.InvariantCulture)} looks like one of Fabric's cookies, but this journal knows no cause for it"
-            : $"0x{cookie.ToString("x", CultureInfo.InvariantCulture)} is not one of Fabric's cookies, which begin with 0xf";
+        var message = query.Cookie switch
+        {
+            null => "Fabric programmed no such flow",
+            { } cookie when Cookie.TryRead(cookie, out _) => $"0x{cookie:x} looks like one of Fabric's cookies, but this journal knows no cause for it",
+            { } cookie => $"0x{cookie:x} is not one of Fabric's cookies, which begin with 0xf",
+        };
         return message + (isDrift ? "" : "; no such flow was found on the bridge as drift either, as far back as the journal reaches");
     }
 

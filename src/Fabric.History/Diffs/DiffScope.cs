@@ -12,8 +12,15 @@ public sealed record DiffScope(string? Pod, NodeName? Node, bool FlowsOnly)
     internal bool Includes(StateItem item) => !FlowsOnly && IsAbout(item.Events, item.Pod?.ToString());
 
     /// <param name="pod">The pod that the item belongs to, if any.</param>
-    internal bool IsAbout(CauseSelector? events, string? pod) =>
-        (Pod is null || pod == Pod)
-        && (Node is not { } node || events is { } t && (t.Subject == node.Value || t.Stream.Kind == Fabric.Entities.Tunnel.PersistenceKind
-            && (t.Stream.Key == node.Value || t.Stream.Key.EndsWith($"/{node}", StringComparison.Ordinal))));
+    internal bool IsAbout(CauseSelector? events, string? pod)
+    {
+        if (Pod is not null && pod != Pod)
+            return false;
+        if (Node is not { } node)
+            return true;
+        return events is { } selector && (selector.Subject == node.Value || IsTunnelTo(selector.Stream, node));
+    }
+
+    private static bool IsTunnelTo(PersistenceId stream, NodeName peer) =>
+        stream.Kind == Fabric.Entities.Tunnel.PersistenceKind && (stream.Key == peer.Value || stream.Key.EndsWith($"/{peer}", StringComparison.Ordinal));
 }

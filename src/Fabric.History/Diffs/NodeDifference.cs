@@ -69,9 +69,11 @@ public sealed class NodeDifference
         // A feature's own journal has its own order, so its groups are inserted by time.
         foreach (var feature in _scope.IsUnfiltered ? InstalledFeatures.Of<IJournalDiffSource>() : [])
         {
-            merged = GroupsOf(await feature.ChangesAsync(_history, _before.Moment, _after.Moment, cancellationToken)).Aggregate(merged, (all, next) =>
-                all.FindIndex(g => g.Cause is null || next.Cause is { } cause && g.Cause.Time > cause.Time) is >= 0 and var later
-                    ? all.Insert(later, next) : all.Add(next));
+            foreach (var group in GroupsOf(await feature.ChangesAsync(_history, _before.Moment, _after.Moment, cancellationToken)))
+            {
+                var firstLater = merged.FindIndex(other => other.Cause is null || other.Cause.Time > group.Cause?.Time);
+                merged = merged.Insert(firstLater < 0 ? merged.Count : firstLater, group);
+            }
         }
         return [.. merged];
 

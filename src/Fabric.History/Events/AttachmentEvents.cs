@@ -31,13 +31,13 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
                     found[e.Ordering] = e;
             }
         }
-        foreach (var e in await OfFeaturesAsync(through, cancellationToken))
+        foreach (var e in await FindFeatureEventsAsync(through, cancellationToken))
             found[e.Ordering] = e;
         return found.Values.TakeLast(query.Limit);
     }
 
     /// <summary>Finds the feature events that the pod's CNI ADD waits for. The first one predates the pod's interface.</summary>
-    private async Task<IEnumerable<EventEnvelope>> OfFeaturesAsync(long through, CancellationToken cancellationToken)
+    private async Task<IEnumerable<EventEnvelope>> FindFeatureEventsAsync(long through, CancellationToken cancellationToken)
     {
         if (query.Pod?.Split('/') is not [_, var name])
             return [];

@@ -65,9 +65,12 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
         settings.Exists(name) && long.TryParse(settings.Read(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     /// <summary>The command that sets a limit.</summary>
-    public string RemedyFor(ConntrackLimit limit, string value = "N") => limit.Zone is { } zone
-        ? $"ovs-appctl dpctl/ct-set-limits {DatapathType}@ovs-{DatapathType} zone={zone},limit={value}"
-        : DatapathType == "netdev" ? $"ovs-appctl dpctl/ct-set-maxconns {value}" : $"sysctl net.netfilter.nf_conntrack_max={value}";
+    public string RemedyFor(ConntrackLimit limit, string value = "N") => limit.Zone switch
+    {
+        { } zone => $"ovs-appctl dpctl/ct-set-limits {DatapathType}@ovs-{DatapathType} zone={zone},limit={value}",
+        null when DatapathType == "netdev" => $"ovs-appctl dpctl/ct-set-maxconns {value}",
+        null => $"sysctl net.netfilter.nf_conntrack_max={value}",
+    };
 
     private static double UsageOf(ConntrackLimit limit) => limit.Most == 0 ? 1 : (double)limit.Tracked / limit.Most;
 }

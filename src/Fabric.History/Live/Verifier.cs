@@ -59,9 +59,13 @@ public sealed class Verifier(string journal, string database, string runDirector
         var differences = ImmutableArray.CreateBuilder<DifferenceEntry>();
         foreach (var d in all)
         {
-            var cause = d.Because is null ? null
-                : await history.FindAsync(d.Because, cancellationToken) is { } e ? EventEntries.Of(e.Envelope, NodeHistory.Catalog, withPayload: false)
-                : groupCauses.GetValueOrDefault(d.Because);
+            EventEntry? cause = null;
+            if (d.Because is { } reference)
+            {
+                cause = await history.FindAsync(reference, cancellationToken) is { } e
+                    ? EventEntries.Of(e.Envelope, NodeHistory.Catalog, withPayload: false)
+                    : groupCauses.GetValueOrDefault(reference);
+            }
             differences.Add(new DifferenceEntry(d.What, d.Subject, d.Wanted, d.Found, cause) { Remedy = d.Remedy });
         }
         var ready = state.Ports.Values.Count(p => p.Stage == PortStage.Ready);

@@ -276,7 +276,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     private async Task<HistoryException> StateDroppedErrorAsync(Moment moment, CancellationToken cancellationToken) => new(
         $"the state at #{moment.Ordering} can't be rebuilt: the journal at {Path} has dropped events before it. "
         + (await FirstStateAsync(cancellationToken) is { } first ? $"It knows all states from #{first} on" : "No state is available")
-        + "; fabric events shows what is left of the time before");
+        + "; fabric events shows the earlier events that are still retained");
 }
 
 /// <summary>A position in a journal, between the event at <paramref name="Ordering"/> and the next one.</summary>

@@ -40,7 +40,7 @@ public sealed class Timelines(NodeHistory history)
                 runs.Add(BuildRun(attachment,
                 [
                     .. events, .. await BundlesAsync(attachment, events, next, cancellationToken),
-                        .. await OfFeaturesAsync(events, pod, next, cancellationToken),
+                        .. await FindFeatureEventsAsync(events, pod, next, cancellationToken),
                 ]));
             }
             events.Clear();
@@ -97,7 +97,7 @@ public sealed class Timelines(NodeHistory history)
 
     /// <summary>Finds the feature events about the pod during one attempt.</summary>
     /// <param name="next">The ordering at which the next attempt begins.</param>
-    private async Task<IEnumerable<RecordedEvent>> OfFeaturesAsync(
+    private async Task<IEnumerable<RecordedEvent>> FindFeatureEventsAsync(
         List<RecordedEvent> events, ObjectRef? pod, long next, CancellationToken cancellationToken)
     {
         if (pod is null)

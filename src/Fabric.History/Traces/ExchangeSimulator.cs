@@ -23,13 +23,13 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
     /// Traces the packet to its target. For a Service, returns the exchange with the first endpoint that fails, or with the first endpoint if all reply.
     /// </summary>
     public async ValueTask<Exchange> SendAsync(
-        ImmutableArray<PastNode> nodes, PacketQuery question, CancellationToken cancellationToken)
+        ImmutableArray<PastNode> nodes, PacketQuery query, CancellationToken cancellationToken)
     {
-        var destination = ITraceStep.All.Aggregate(Destination.Untranslated, (found, step) => step.Resolve(found, nodes, question));
+        var destination = ITraceStep.All.Aggregate(Destination.Untranslated, (found, step) => step.Resolve(found, nodes, query));
         if (destination.Fault is { } fault)
             return new Exchange(fault, null, null, false, false) { Destination = destination };
         if (destination.Endpoints is null)
-            return await SendToAsync(nodes, question, cancellationToken);
+            return await SendToAsync(nodes, query, cancellationToken);
         var results = ImmutableArray.CreateBuilder<Exchange>();
         foreach (var endpoint in destination.Endpoints.Take(MaxEndpoints))
         {
@@ -41,44 +41,43 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
     }
 
     private async ValueTask<Exchange> SendToAsync(
-        ImmutableArray<PastNode> nodes, PacketQuery question, CancellationToken cancellationToken)
+        ImmutableArray<PastNode> nodes, PacketQuery query, CancellationToken cancellationToken)
     {
-        if (PacketLocator.Find(nodes, question, out var missing) is not var (from, source, target, attachment))
+        if (PacketLocator.Find(nodes, query, out var missing) is not var (from, source, target, attachment))
             return new Exchange(missing, null, null, false, false);
-        var ends = new TracedEnds(Headers.ConnectionOf(question, source, target), from.Attachment, attachment);
+        var ends = new TracedEnds(Headers.ConnectionOf(query, source, target), from.Attachment, attachment);
         var marks = new Dictionary<NodeName, uint>();
-        var packet = Headers.Of(question, from, source, target);
+        var packet = Headers.Of(query, from, source, target);
         if (from.Vtep is { } vtep)
             packet = Arrival(packet, PeerPath.Tunnel, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
-        var state = question.IsEstablished ? CtStates.Est : CtStates.New;
-        var journey = await TracePathAsync(nodes, from.Node, from.DisplayName, packet, state, marks, ends, cancellationToken);
-        var arrived = attachment is null
-            ? journey.End is PacketOutcome.ToHost or PacketOutcome.SentToPeer { Peer: not null }
-            : journey.End is PacketOutcome.Delivered delivered && delivered.Attachment == attachment;
-        if (!arrived)
-            return new Exchange(null, journey, null, false, false) { Ends = ends };
-        var replyPath = await TraceReplyAsync(nodes, journey, marks, ends, cancellationToken);
-        var answered = from.Attachment is null
-            ? replyPath.End is PacketOutcome.ToHost or PacketOutcome.SentToPeer { Peer: not null }
-            : replyPath.End is PacketOutcome.Delivered back && back.Attachment == from.Attachment;
-        return new Exchange(null, journey, replyPath, true, answered) { Ends = ends };
+        var state = query.IsEstablished ? CtStates.Est : CtStates.New;
+        var requestPath = await TracePathAsync(nodes, from.Node, from.DisplayName, packet, state, marks, ends, cancellationToken);
+        if (!Reaches(requestPath, attachment))
+            return new Exchange(null, requestPath, null, false, false) { Ends = ends };
+        var replyPath = await TraceReplyAsync(nodes, requestPath, marks, ends, cancellationToken);
+        return new Exchange(null, requestPath, replyPath, HasArrived: true, IsAnswered: Reaches(replyPath, from.Attachment)) { Ends = ends };
     }
 
+    /// <param name="attachment">Null if the destination is not a known pod. It then counts as reached through the host or a known peer.</param>
+    private static bool Reaches(PacketPath path, AttachmentId? attachment) => attachment is null
+        ? path.End is PacketOutcome.ToHost or PacketOutcome.SentToPeer { Peer: not null }
+        : path.End is PacketOutcome.Delivered delivered && delivered.Attachment == attachment;
+
     private async ValueTask<PacketPath> TraceReplyAsync(
-        ImmutableArray<PastNode> nodes, PacketPath journey, Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
+        ImmutableArray<PastNode> nodes, PacketPath requestPath, Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
     {
-        var last = journey.Hops[^1];
+        var last = requestPath.Hops[^1];
         var output = ((TraceVerdict.Sent)last.Trace.Verdict).Outputs[0];
         var packet = Headers.Reply(output.Packet, output.Port.Value);
-        if (journey.End is PacketOutcome.Delivered delivered)
+        if (requestPath.End is PacketOutcome.Delivered delivered)
         {
             var next = NextHops.MacOf(delivered.Node, delivered.Node.State.Ports[delivered.Attachment], Headers.TargetOf(packet));
             if (next != VirtualMac.Value)
                 packet = packet.With(OxmField.EthDst, next.Bits);
         }
-        if (journey.End is PacketOutcome.SentToPeer toPeer)
+        if (requestPath.End is PacketOutcome.SentToPeer toPeer)
             packet = Arrival(packet, toPeer.Path, VniOf(output.Packet, last.Node), toPeer.Vtep, last.Node, sender: null);
-        packet = ITraceStep.All.Aggregate(packet, (reply, step) => step.Reply(journey.End, output.Packet, reply));
+        packet = ITraceStep.All.Aggregate(packet, (reply, step) => step.Reply(requestPath.End, output.Packet, reply));
         return await TracePathAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
 
@@ -98,7 +97,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
             }
             marks[node.Name] = MarkAfter(trace, marks.GetValueOrDefault(node.Name));
             var explained = trace.Verdict is TraceVerdict.Sent { Outputs: [var first, ..] } ? first.Packet : packet;
-            var end = ITraceStep.All.Aggregate(EndOf(node, trace), (current, step) => step.Explain(current, explained, ends));
+            var end = ITraceStep.All.Aggregate(OutcomeOf(node, trace), (current, step) => step.Explain(current, explained, ends));
             hops.Add(new Hop(node, from, trace, DescribeOutput(end)));
             if (end is PacketOutcome.Delivered transit && hops.Count < MaxHops
                 && ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet is var received
@@ -146,7 +145,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
             ? trace with { Verdict = new TraceVerdict.Dropped(DropReason.ByFlow, only.Flow.Table, only.Flow) }
             : trace;
 
-    private static PacketOutcome EndOf(PastNode node, PacketTrace trace)
+    private static PacketOutcome OutcomeOf(PastNode node, PacketTrace trace)
     {
         switch (trace.Verdict)
         {
@@ -219,5 +218,10 @@ public sealed record Exchange(string? Missing, PacketPath? Packet, PacketPath? A
     };
 
     /// <summary>The outcome of the packet or reply that failed; null if both arrived, or nothing was traced.</summary>
-    public PacketOutcome? Fault => Missing is not null || IsAnswered ? null : HasArrived ? Answer!.End : Packet!.End;
+    public PacketOutcome? Fault => this switch
+    {
+        { Missing: not null } or { IsAnswered: true } => null,
+        { HasArrived: true } => Answer!.End,
+        _ => Packet!.End,
+    };
 }

@@ -30,8 +30,8 @@ public sealed class FlowTexts(NodeHistory history)
     {
         if (text is null)
             throw new JournalException($"read flow {id} of {history.Path}", "its text is missing", isTransient: false);
-        return Flow.TryParse(text, out var flow, out var fault)
+        return Flow.TryParse(text, out var flow, out var error)
             ? flow
-            : throw new JournalException($"read flow {id} of {history.Path}", $"{fault} in '{text}'", isTransient: false);
+            : throw new JournalException($"read flow {id} of {history.Path}", $"{error} in '{text}'", isTransient: false);
     }
 }

@@ -14,11 +14,11 @@ public static class Headers
     // RFC 9293, 3.1.
     private const ushort Syn = 0x02, Ack = 0x10;
 
-    public static ConnectionTuple ConnectionOf(PacketQuery question, IpAddress source, IpAddress target) => new(
-        source, target, question.Protocol == PacketProtocol.Icmp && source.IsV6 ? Icmpv6 : (byte)question.Protocol, question.Port ?? 0);
+    public static ConnectionTuple ConnectionOf(PacketQuery query, IpAddress source, IpAddress target) => new(
+        source, target, query.Protocol == PacketProtocol.Icmp && source.IsV6 ? Icmpv6 : (byte)query.Protocol, query.Port ?? 0);
 
     /// <summary>A packet as it enters the bridge.</summary>
-    public static Packet Of(PacketQuery question, PacketLocation from, IpAddress source, IpAddress target)
+    public static Packet Of(PacketQuery query, PacketLocation from, IpAddress source, IpAddress target)
     {
         var v6 = source.IsV6;
         var packet = Packet.Empty
@@ -27,16 +27,16 @@ public static class Headers
             .With(OxmField.EthType, v6 ? 0x86ddu : 0x0800u)
             .With(v6 ? OxmField.Ipv6Src : OxmField.IpSrc, source.Bits).With(v6 ? OxmField.Ipv6Dst : OxmField.IpDst, target.Bits)
             .With(OxmField.NwTtl, 64);
-        packet = question.Protocol switch
+        packet = query.Protocol switch
         {
             PacketProtocol.Icmp when v6 => packet.With(OxmField.NwProto, Icmpv6).With(OxmField.Icmpv6Type, 128),
             PacketProtocol.Icmp => packet.With(OxmField.NwProto, 1).With(OxmField.IcmpType, 8),
-            _ => packet.With(OxmField.NwProto, (byte)question.Protocol),
+            _ => packet.With(OxmField.NwProto, (byte)query.Protocol),
         };
-        if (question.Protocol == PacketProtocol.Tcp)
-            packet = packet.With(OxmField.TcpFlags, question.IsEstablished ? Ack : Syn);
+        if (query.Protocol == PacketProtocol.Tcp)
+            packet = packet.With(OxmField.TcpFlags, query.IsEstablished ? Ack : Syn);
         return PortsOf(packet) is var (sourcePort, targetPort)
-            ? packet.With(sourcePort, EphemeralPort).With(targetPort, question.Port ?? 0)
+            ? packet.With(sourcePort, EphemeralPort).With(targetPort, query.Port ?? 0)
             : packet;
     }
 
@@ -73,9 +73,14 @@ public static class Headers
         .With(to.IsV6 ? OxmField.TunIpv6Dst : OxmField.TunDst, to.Bits);
 
     /// <summary>The VTEP to which the tunnel port sends the packet; null if there is none.</summary>
-    public static IpAddress? VtepOf(Packet packet) => packet[OxmField.TunDst] is var v4 && v4 != 0 ? IpAddress.V4((uint)v4)
-        : packet[OxmField.TunIpv6Dst] is var v6 && v6 != 0 ? IpAddress.V6(v6)
-        : null;
+    public static IpAddress? VtepOf(Packet packet)
+    {
+        if (packet[OxmField.TunDst] != 0)
+            return IpAddress.V4((uint)packet[OxmField.TunDst]);
+        if (packet[OxmField.TunIpv6Dst] != 0)
+            return IpAddress.V6(packet[OxmField.TunIpv6Dst]);
+        return null;
+    }
 
     private static Packet WithoutTunnel(Packet packet) =>
         new[] { OxmField.TunId, OxmField.TunSrc, OxmField.TunDst, OxmField.TunIpv6Src, OxmField.TunIpv6Dst }

@@ -25,7 +25,7 @@ public interface ITraceStep : IContribution
     }
 
     /// <summary>Resolves a target that is not a pod or a node, starting from the result of the preceding features.</summary>
-    Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery question) => destination;
+    Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) => destination;
 
     /// <summary>The feature's flows of the kind <see cref="FlowKind.Unplanned"/>, which the journal does not record.</summary>
     IEnumerable<Flow> UnplannedFlows(NodeState state, FlowTables recorded) => [];
@@ -66,7 +66,7 @@ public interface ITraceStep : IContribution
     string? RemedyFor(Exchange exchange) => null;
 
     /// <summary>Whether an event may change what <see cref="Resolve"/> finds.</summary>
-    bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery question) => false;
+    bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => false;
 
     /// <summary>The cluster-scoped object that decides the verdict regardless of namespaced configuration; null if there is none.</summary>
     string? FindOverride(Exchange exchange) => null;

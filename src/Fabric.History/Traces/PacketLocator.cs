@@ -15,13 +15,16 @@ public static class PacketLocator
 
     /// <returns>The ingress port and both addresses; null if they can't be resolved, with the reason in <paramref name="missing"/>.</returns>
     public static (PacketLocation From, IpAddress Source, IpAddress Target, AttachmentId? TargetAttachment)? Find(
-        ImmutableArray<PastNode> nodes, PacketQuery question, out string? missing)
+        ImmutableArray<PastNode> nodes, PacketQuery query, out string? missing)
     {
-        var sources = FindEnds(nodes, question.Source).RemoveAll(e => e.Port is null && IsFree(nodes, e.Address));
-        var targets = FindEnds(nodes, question.Target);
-        missing = sources.Length == 0 ? NotAttachedMessage(question.Source, nodes) : targets.Length == 0 ? NotAttachedMessage(question.Target, nodes) : null;
-        if (missing is not null)
+        var sources = FindEnds(nodes, query.Source).RemoveAll(e => e.Port is null && IsFree(nodes, e.Address));
+        var targets = FindEnds(nodes, query.Target);
+        if (sources.IsEmpty || targets.IsEmpty)
+        {
+            missing = NotAttachedMessage(sources.IsEmpty ? query.Source : query.Target, nodes);
             return null;
+        }
+        missing = null;
         foreach (var source in sources)
         {
             foreach (var target in targets.Where(t => t.Address.IsV6 == source.Address.IsV6 && (SameNetwork(source, t) || IsRouted(source) && IsRouted(t)))
@@ -32,11 +35,11 @@ public static class PacketLocator
             }
         }
         if (!sources.Any(s => targets.Any(t => t.Address.IsV6 == s.Address.IsV6)))
-            missing = $"{question.Source} and {question.Target} have no addresses of the same family";
+            missing = $"{query.Source} and {query.Target} have no addresses of the same family";
         else if (sources.Concat(targets).All(e => e.Port is null))
-            missing = $"neither {question.Source} nor {question.Target} is a pod of {Names(nodes)}";
+            missing = $"neither {query.Source} nor {query.Target} is a pod of {Names(nodes)}";
         else
-            missing = $"{question.Source} and {question.Target} are in different networks";
+            missing = $"{query.Source} and {query.Target} are in different networks";
         return null;
     }
 

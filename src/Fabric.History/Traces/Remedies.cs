@@ -30,7 +30,7 @@ public static class Remedies
     {
         Port.PersistenceKind => "the attachment is gone: its pod must be started again",
         Tunnel.PersistenceKind => $"bring {entity.Key[(entity.Key.LastIndexOf('/') + 1)..]} back into the cluster: fabric members shows its state",
-        NodeNetworks.PersistenceKind => "this node left the network: it joins again with the network's next pod here",
+        NodeNetworks.PersistenceKind => "this node left the network: it rejoins when a pod of that network starts on it",
         Bridge.PersistenceKind => "the bridge's configuration has changed: fabric diff shows what is different",
         _ => null,
     };

@@ -12,9 +12,9 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
     private readonly Dictionary<(NodeName Node, ulong Cookie), string> _owners = [];
 
     public async Task<TraceAnswer> OfAsync(
-        PacketQuery question, Exchange exchange, ImmutableArray<TracedNode> nodes, string tracerName, CancellationToken cancellationToken)
+        PacketQuery query, Exchange exchange, ImmutableArray<TracedNode> nodes, string tracerName, CancellationToken cancellationToken)
     {
-        var answer = new TraceAnswer(question.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
+        var answer = new TraceAnswer(query.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
             await DescribePathAsync(exchange.Packet, exchange.Ends, cancellationToken),
             await DescribePathAsync(exchange.Answer, exchange.Ends, cancellationToken),
             await CauseAsync(exchange, cancellationToken))

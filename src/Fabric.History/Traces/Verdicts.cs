@@ -20,7 +20,7 @@ public static class Verdicts
     /// <param name="until">The last moment to include; null for the end of the journals.</param>
     /// <param name="progress">Called periodically with the time that the replay has reached.</param>
     /// <exception cref="HistoryException">One of the moments is outside a journal's range.</exception>
-    public static async Task<VerdictHistory> SinceAsync(IReadOnlyList<NodeHistory> histories, PacketQuery question, EventBound since,
+    public static async Task<VerdictHistory> SinceAsync(IReadOnlyList<NodeHistory> histories, PacketQuery query, EventBound since,
         CancellationToken cancellationToken, EventBound? until = null, Action<DateTimeOffset>? progress = null)
     {
         var timelines = new List<NodeTimeline>();
@@ -33,7 +33,7 @@ public static class Verdicts
                 end = last?.Time;
                 timelines.Add(await NodeTimeline.StartAsync(history, await history.MomentAsync(since, cancellationToken), last, cancellationToken));
             }
-            var result = await ReplayAsync(timelines, question, progress, cancellationToken);
+            var result = await ReplayAsync(timelines, query, progress, cancellationToken);
             var byNode = timelines.DistinctBy(t => t.Node.Name).ToDictionary(t => t.Node.Name, t => t.History);
             var at = end ?? histories.Max(history => history.Horizon.LastTime!.Value);
             return result with { Until = end, Notes = await ITraceStep.NotesAsync(result.Last, byNode, at, cancellationToken) };
@@ -46,14 +46,14 @@ public static class Verdicts
     }
 
     private static async Task<VerdictHistory> ReplayAsync(
-        List<NodeTimeline> timelines, PacketQuery question, Action<DateTimeOffset>? progress, CancellationToken cancellationToken)
+        List<NodeTimeline> timelines, PacketQuery query, Action<DateTimeOffset>? progress, CancellationToken cancellationToken)
     {
         var simulator = new ExchangeSimulator(new RecordedTracer());
         var flips = ImmutableArray.CreateBuilder<VerdictFlip>();
         var gaps = ImmutableArray.CreateBuilder<HistoryGap>();
         var nodes = NodesOf(timelines);
         var began = nodes.Max(n => n.State.Hlc.Time);
-        var first = await simulator.SendAsync(nodes, question, cancellationToken);
+        var first = await simulator.SendAsync(nodes, query, cancellationToken);
         var (last, events) = (first, 0L);
         // Whether the last recorded verdict is that the source or target does not exist.
         var isAbsent = IsAbsent(first, nodes);
@@ -67,16 +67,16 @@ public static class Verdicts
                 progress?.Invoke(e.Envelope.Hlc.Time);
             if (HistoryGap.FromEvent(e.Event) is { } gap)
                 gaps.Add(gap);
-            if (!MayChangeVerdict(e.Event, before, timeline, last, question) && !(isAbsent && last.HasEnds && e.Event is FlowEvent))
+            if (!MayChangeVerdict(e.Event, before, timeline, last, query) && !(isAbsent && last.HasEnds && e.Event is FlowEvent))
                 continue;
             var after = NodesOf(timelines);
             if (NodeDuringFault(e, timeline.Node) is { } faulty)
             {
                 var faultyNodes = after.Replace(timeline.Node, faulty);
-                if (await simulator.SendAsync(faultyNodes, question, cancellationToken) is var duringFault && duringFault.IsAnswered != last.IsAnswered)
+                if (await simulator.SendAsync(faultyNodes, query, cancellationToken) is var duringFault && duringFault.IsAnswered != last.IsAnswered)
                     flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, duringFault, nodes, faultyNodes, WasBrief: true));
             }
-            var now = await simulator.SendAsync(after, question, cancellationToken);
+            var now = await simulator.SendAsync(after, query, cancellationToken);
             var appears = isAbsent && !IsAbsent(now, after);
             // A new pod's first denial is the initial verdict. Its reason may still change briefly, until the pod's policies are known.
             if (flips.Count == 0 && !now.IsAnswered && (appears || !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_policySettleTime))
@@ -95,7 +95,7 @@ public static class Verdicts
             usedJournals.Add(now.Destination.Journal);
         }
         gaps.InsertRange(0, timelines.SelectMany(t => t.GapsOf(usedJournals)));
-        var result = new VerdictHistory(question, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
+        var result = new VerdictHistory(query, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
         return flips.Count == 0 && beginsAt is not null && last.HasEnds
             ? result with { First = last, BeginsAt = lastSince } : result with { BeginsAt = beginsAt, BeginsWithFlip = beginsWithFlip };
     }
@@ -113,19 +113,19 @@ public static class Verdicts
     internal static NodeTimeline? Earliest(List<NodeTimeline> timelines) =>
         timelines.Where(t => t.Next is not null).MinBy(t => (t.Next!.Envelope.Hlc, t.Node.Name.Value));
 
-    internal static bool MayChangeVerdict(IEvent e, PastNode before, NodeTimeline timeline, Exchange last, PacketQuery question) => e switch
+    internal static bool MayChangeVerdict(IEvent e, PastNode before, NodeTimeline timeline, Exchange last, PacketQuery query) => e switch
     {
         FlowEvent.FlowsChanged => timeline.ChangedFlows.Any(flow => WouldMatch(last, timeline.Node.Name, flow)),
         FlowEvent or TunnelEvent or BridgeEvent.BridgeConfigured or NetworkEvent => true,
-        PortEvent => IsEndpointPort(before.State, timeline, last, question) || IsEndpointPort(timeline.Node.State, timeline, last, question),
+        PortEvent => IsEndpointPort(before.State, timeline, last, query) || IsEndpointPort(timeline.Node.State, timeline, last, query),
         NodeEvent.PodCidrsAdopted or NodeEvent.PodCidrsWithdrawn => true,
-        _ => ITraceStep.All.Any(step => step.IsChangedBy(e, before, timeline.Node, last, question)),
+        _ => ITraceStep.All.Any(step => step.IsChangedBy(e, before, timeline.Node, last, query)),
     };
 
     /// <summary>Whether the last event's port is the packet's source, its target, or an endpoint of the target Service.</summary>
-    private static bool IsEndpointPort(NodeState state, NodeTimeline timeline, Exchange last, PacketQuery question) =>
+    private static bool IsEndpointPort(NodeState state, NodeTimeline timeline, Exchange last, PacketQuery query) =>
         timeline.LastAttachment is { } attachment && state.Ports.TryGetValue(attachment, out var port)
-        && (question.Source.Matches(port) || question.Target.Matches(port)
+        && (query.Source.Matches(port) || query.Target.Matches(port)
             || last.Destination.Endpoints?.Any(endpoint => endpoint.Target.Matches(port)) == true);
 
     /// <summary>Whether the packet or its reply reached the flow's table and matches the flow.</summary>

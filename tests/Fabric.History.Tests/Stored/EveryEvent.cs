@@ -10,7 +10,7 @@ namespace Fabric.History.Tests;
 internal static class EveryEvent
 {
     /// <summary>These events are written again at the end, because other samples undo their effects.</summary>
-    private static readonly string[] s_lasting =
+    private static readonly string[] s_finalEvents =
     [
         "agent-started-1", "rejoined-cluster-1", "drain-changed-1", "pod-cidrs-adopted-1", "bridge-configured-1", "pool-opened-1",
         "network-joined-1", "tunnel-opened-1", "tunnel-opened-1.network", "attachment-requested-1", "address-allocated-1", "ofport-taken-1",
@@ -27,7 +27,7 @@ internal static class EveryEvent
         foreach (var sample in NodeEventSamples.All.Values)
             await node.HappenAsync(StreamOf(sample), "r1", at += 10, sample);
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(node.State), CancellationToken.None);
-        foreach (var name in s_lasting)
+        foreach (var name in s_finalEvents)
             await node.HappenAsync(StreamOf(NodeEventSamples.All[name]), "r2", at += 10, NodeEventSamples.All[name]);
         var gap = (FlowEvent.HistoryGap)NodeEventSamples.All["history-gap-1"] with { Programmed = [] };
         await node.HappenAsync(StreamOf(gap), "-", at += 10, gap);
@@ -49,6 +49,6 @@ internal static class EveryEvent
         FlowEvent => FlowRecorder.Id("br-fabric"),
         IObservedEvent seen => ClusterObserver.Id(seen.Source),
         NodeEvent => NodeLife.Id(new NodeName("node-a")),
-        _ => throw new ArgumentException($"say here in which stream {e.GetType().Name} stands"),
+        _ => throw new ArgumentException($"{e.GetType().Name} has no stream: add a case to {nameof(StreamOf)}"),
     };
 }

@@ -13,7 +13,7 @@ public sealed class StoredJournalTests
 {
     private const string NewVersion = "FABRIC_STORE_JOURNAL";
 
-    private const int MostBytes = 200 * 1024;
+    private const int MaxBytes = 200 * 1024;
 
     private static readonly CancellationToken s_none = CancellationToken.None;
 
@@ -42,7 +42,7 @@ public sealed class StoredJournalTests
         Assert.Empty(Missing(expected, JsonOf(past.State), "state from its snapshot"));
         var flows = await (await PastAnswers.AtAsync(stored.History, null, s_none)).FlowsAsync(s_none);
         Assert.Contains(flows.Flows, f => f.Match == "ip,in_port=64" && f.Actions == "resubmit(,20)");
-        Assert.InRange(new FileInfo(Path.Combine(Folder(), $"{version}.db")).Length, 1, MostBytes);
+        Assert.InRange(new FileInfo(Path.Combine(Folder(), $"{version}.db")).Length, 1, MaxBytes);
     }
 
     /// <summary>

@@ -76,10 +76,10 @@ public sealed class ExchangeTests : IAsyncLifetime
         await _a.DriftAsync(repaired: false, "table=110, priority=999,ip,nw_dst=10.244.1.12 actions=drop");
         var broken = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, false, _a);
         await _a.DriftAsync(repaired: false);
-        var mended = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, false, _a);
+        var repaired = await AskAsync("default/web", "default/cache", PacketProtocol.Tcp, false, _a);
 
         Assert.Equal("dropped on node-a in Forward", broken.ToString());
-        Assert.True(mended.IsAnswered, mended.ToString());
+        Assert.True(repaired.IsAnswered, repaired.ToString());
     }
 
     [Fact]

@@ -10,72 +10,72 @@ public sealed class VerdictsTests
 
     private enum Fault
     {
-        PeerLostHere,
-        PeerLostThere,
+        PeerLostOnClientNode,
+        PeerLostOnServerNode,
         TargetDetached,
-        ForeignFlowHere,
-        ForeignFlowThere,
+        ForeignFlowOnClientNode,
+        ForeignFlowOnServerNode,
     }
 
     [Fact]
-    public async Task The_planted_cause_is_found_in_each_of_a_hundred_histories()
+    public async Task The_injected_fault_is_found_in_each_of_a_hundred_histories()
     {
         for (var seed = 1; seed <= TestTier.Cases(Histories); seed++)
         {
             var random = new Random(seed);
-            await using var world = await World.MakeAsync(random);
+            await using var cluster = await TestCluster.MakeAsync(random);
             var fault = (Fault)(seed % 5);
             // With every third seed, the fault flaps before it persists. Every fourth adds a second fault, which must not change the verdict.
             var expected = new List<Causation>();
             for (var flap = seed % 3 == 0 ? 2 : 0; flap > 0; flap--)
             {
-                expected.Add(await world.BreakAsync(fault));
-                await world.LiveAsync(5);
-                expected.Add(await world.MendAsync(fault));
-                await world.LiveAsync(5);
+                expected.Add(await cluster.BreakAsync(fault));
+                await cluster.AddChurnAsync(5);
+                expected.Add(await cluster.RepairAsync(fault));
+                await cluster.AddChurnAsync(5);
             }
-            expected.Add(await world.BreakAsync(fault));
-            await world.LiveAsync(10);
+            expected.Add(await cluster.BreakAsync(fault));
+            await cluster.AddChurnAsync(10);
             if (seed % 4 == 0)
-                await world.BreakAsync((Fault)((seed + 1) % 5));
-            await world.LiveAsync(10);
+                await cluster.BreakAsync((Fault)((seed + 1) % 5));
+            await cluster.AddChurnAsync(10);
 
-            var story = await world.StoryAsync();
+            var verdicts = await cluster.ReplayAsync();
 
-            Assert.True(story.First.IsAnswered, $"seed {seed}: {story.First}");
-            Assert.False(story.Last.IsAnswered, $"seed {seed}: {story.Last}");
-            Assert.Equal(expected, story.Flips.Select(CauseOf));
-            Assert.Same(story.Flips[^1], story.Decisive);
+            Assert.True(verdicts.First.IsAnswered, $"seed {seed}: {verdicts.First}");
+            Assert.False(verdicts.Last.IsAnswered, $"seed {seed}: {verdicts.Last}");
+            Assert.Equal(expected, verdicts.Flips.Select(CauseOf));
+            Assert.Same(verdicts.Flips[^1], verdicts.Decisive);
         }
     }
 
     [Fact]
     public async Task With_two_faults_the_first_breaks_connectivity_and_the_last_repair_restores_it()
     {
-        await using var world = await World.MakeAsync(new Random(7));
-        var first = await world.BreakAsync(Fault.ForeignFlowHere);
-        await world.BreakAsync(Fault.PeerLostThere);
-        await world.MendAsync(Fault.ForeignFlowHere);
-        var last = await world.MendAsync(Fault.PeerLostThere);
+        await using var cluster = await TestCluster.MakeAsync(new Random(7));
+        var first = await cluster.BreakAsync(Fault.ForeignFlowOnClientNode);
+        await cluster.BreakAsync(Fault.PeerLostOnServerNode);
+        await cluster.RepairAsync(Fault.ForeignFlowOnClientNode);
+        var last = await cluster.RepairAsync(Fault.PeerLostOnServerNode);
 
-        var story = await world.StoryAsync();
+        var verdicts = await cluster.ReplayAsync();
 
-        Assert.Equal([first, last], story.Flips.Select(CauseOf));
-        Assert.True(story.Last.IsAnswered, story.Last.ToString());
+        Assert.Equal([first, last], verdicts.Flips.Select(CauseOf));
+        Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
     }
 
     [Fact]
     public async Task A_fault_that_was_repaired_on_detection_is_reported_as_transient()
     {
-        await using var world = await World.MakeAsync(new Random(8));
-        var found = await world.Here.DriftAsync(repaired: true, World.ForeignFlow);
+        await using var cluster = await TestCluster.MakeAsync(new Random(8));
+        var found = await cluster.ClientNode.DriftAsync(repaired: true, TestCluster.ForeignFlow);
 
-        var story = await world.StoryAsync();
+        var verdicts = await cluster.ReplayAsync();
 
-        var flip = Assert.Single(story.Flips);
+        var flip = Assert.Single(verdicts.Flips);
         Assert.Equal((found, true, false), (CauseOf(flip), flip.WasBrief, flip.IsForBetter));
-        Assert.Null(story.Decisive);
-        Assert.True(story.Last.IsAnswered, story.Last.ToString());
+        Assert.Null(verdicts.Decisive);
+        Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
     }
 
     /// <summary>The injected event: the cause of a flow change, or a drift event itself, which has no recorded cause.</summary>
@@ -83,7 +83,7 @@ public sealed class VerdictsTests
         flip.Event.Envelope.Causation ?? new Causation(flip.Event.Envelope.Stream, flip.Event.Envelope.SequenceNr);
 
     /// <summary>A cluster of three nodes, with a client and a server on different nodes, and unrelated churn.</summary>
-    private sealed class World(Random random, WrittenNode[] nodes) : IAsyncDisposable
+    private sealed class TestCluster(Random random, WrittenNode[] nodes) : IAsyncDisposable
     {
         public const string ForeignFlow = "table=110, priority=999,ip,nw_dst=10.244.2.0/24 actions=drop";
 
@@ -93,13 +93,13 @@ public sealed class VerdictsTests
         private readonly List<(WrittenNode Node, string Pod)> _others = [];
         private int _pods;
 
-        public WrittenNode Here => nodes[0];
+        public WrittenNode ClientNode => nodes[0];
 
-        private WrittenNode There => nodes[1];
+        private WrittenNode ServerNode => nodes[1];
 
-        private WrittenNode Elsewhere => nodes[2];
+        private WrittenNode OtherNode => nodes[2];
 
-        public static async Task<World> MakeAsync(Random random)
+        public static async Task<TestCluster> MakeAsync(Random random)
         {
             var clock = new WrittenClock();
             var nodes = new[] { await WrittenNode.MakeAsync(1, clock), await WrittenNode.MakeAsync(2, clock), await WrittenNode.MakeAsync(3, clock) };
@@ -110,16 +110,16 @@ public sealed class VerdictsTests
             }
             await nodes[0].AttachAsync(Client);
             await nodes[1].AttachAsync(Server);
-            var world = new World(random, nodes);
-            world._began = clock.Now;
-            await world.LiveAsync(10);
-            return world;
+            var cluster = new TestCluster(random, nodes);
+            cluster._began = clock.Now;
+            await cluster.AddChurnAsync(10);
+            return cluster;
         }
 
         private DateTimeOffset _began;
 
         /// <summary>Adds pod and tunnel events that don't affect the client or the server.</summary>
-        public async Task LiveAsync(int count)
+        public async Task AddChurnAsync(int count)
         {
             for (; count > 0; count--)
             {
@@ -136,9 +136,9 @@ public sealed class VerdictsTests
                         await gone.Node.DetachAsync(gone.Pod);
                         break;
                     default:
-                        var one = random.Next(2) == 0 ? Here : There;
-                        await one.CloseTunnelAsync(Elsewhere);
-                        await one.OpenTunnelAsync(Elsewhere);
+                        var one = random.Next(2) == 0 ? ClientNode : ServerNode;
+                        await one.CloseTunnelAsync(OtherNode);
+                        await one.OpenTunnelAsync(OtherNode);
                         break;
                 }
             }
@@ -146,31 +146,31 @@ public sealed class VerdictsTests
 
         public Task<Causation> BreakAsync(Fault fault) => fault switch
         {
-            Fault.PeerLostHere => Here.CloseTunnelAsync(There),
-            Fault.PeerLostThere => There.CloseTunnelAsync(Here),
-            Fault.TargetDetached => There.DetachAsync(Server),
-            Fault.ForeignFlowHere => Here.DriftAsync(repaired: false, ForeignFlow),
-            _ => There.DriftAsync(repaired: false, "table=0, priority=999,in_port=1 actions=drop"),
+            Fault.PeerLostOnClientNode => ClientNode.CloseTunnelAsync(ServerNode),
+            Fault.PeerLostOnServerNode => ServerNode.CloseTunnelAsync(ClientNode),
+            Fault.TargetDetached => ServerNode.DetachAsync(Server),
+            Fault.ForeignFlowOnClientNode => ClientNode.DriftAsync(repaired: false, ForeignFlow),
+            _ => ServerNode.DriftAsync(repaired: false, "table=0, priority=999,in_port=1 actions=drop"),
         };
 
-        public Task<Causation> MendAsync(Fault fault) => fault switch
+        public Task<Causation> RepairAsync(Fault fault) => fault switch
         {
-            Fault.PeerLostHere => Here.OpenTunnelAsync(There),
-            Fault.PeerLostThere => There.OpenTunnelAsync(Here),
-            Fault.TargetDetached => There.AttachAsync(Server),
-            Fault.ForeignFlowHere => Here.DriftAsync(repaired: false),
-            _ => There.DriftAsync(repaired: false),
+            Fault.PeerLostOnClientNode => ClientNode.OpenTunnelAsync(ServerNode),
+            Fault.PeerLostOnServerNode => ServerNode.OpenTunnelAsync(ClientNode),
+            Fault.TargetDetached => ServerNode.AttachAsync(Server),
+            Fault.ForeignFlowOnClientNode => ClientNode.DriftAsync(repaired: false),
+            _ => ServerNode.DriftAsync(repaired: false),
         };
 
-        public async Task<VerdictHistory> StoryAsync()
+        public async Task<VerdictHistory> ReplayAsync()
         {
             var histories = new List<NodeHistory>();
             foreach (var node in nodes)
                 histories.Add(await NodeHistory.OpenAsync(node.Path, default));
             try
             {
-                var question = new PacketQuery(new PacketEnd(Client, null), new PacketEnd(Server, null), PacketProtocol.Tcp, 80, false);
-                return await Verdicts.SinceAsync(histories, question, new EventBound(null, _began), default);
+                var query = new PacketQuery(new PacketEnd(Client, null), new PacketEnd(Server, null), PacketProtocol.Tcp, 80, false);
+                return await Verdicts.SinceAsync(histories, query, new EventBound(null, _began), default);
             }
             finally
             {
