@@ -37,17 +37,17 @@ internal static class UiServer
         _ = Task.Run(() => NodeHistory.Catalog, cancellationToken);
         await using var source = await JournalSource.OpenAsync(request, cancellationToken);
         // Reading begins while the web server starts.
-        var past = new ClusterIndex(source);
-        var firstRead = Task.Run(() => past.AtAsync(null, cancellationToken), cancellationToken);
+        var cluster = new ClusterIndex(source);
+        var firstRead = Task.Run(() => cluster.AtAsync(null, cancellationToken), cancellationToken);
         var auth = new SessionAuthenticator();
-        await using var app = await StartAsync(request.Port, past, auth, cancellationToken);
+        await using var app = await StartAsync(request.Port, cluster, auth, cancellationToken);
         ProgressLine.End();
         Console.Out.Write($"{app.Urls.Single()}/?{SessionAuthenticator.TokenParameter}={auth.Token}\n");
         await Console.Error.WriteLineAsync("The link works once. Ctrl-C stops the web UI.");
         try
         {
             await firstRead;
-            await Task.Run(() => past.WarmUpAsync(cancellationToken), cancellationToken);
+            await Task.Run(() => cluster.WarmUpAsync(cancellationToken), cancellationToken);
             // Reading a day of history allocates several times the memory that the cached states need, so release the rest.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
             await source.FollowAsync(cancellationToken);
@@ -61,9 +61,9 @@ internal static class UiServer
     }
 
     /// <param name="port">Null for the default port, or a free one if that is in use.</param>
-    internal static async Task<WebApplication> StartAsync(int? port, ClusterIndex past, SessionAuthenticator auth, CancellationToken cancellationToken)
+    internal static async Task<WebApplication> StartAsync(int? port, ClusterIndex cluster, SessionAuthenticator auth, CancellationToken cancellationToken)
     {
-        var app = Build(port ?? UiCommand.DefaultPort, past, auth);
+        var app = Build(port ?? UiCommand.DefaultPort, cluster, auth);
         try
         {
             await app.StartAsync(cancellationToken);
@@ -76,15 +76,15 @@ internal static class UiServer
             var problem = error.SocketErrorCode == SocketError.AddressAlreadyInUse ? "is taken on this machine" : $"can't be opened ({error.Message})";
             return port switch
             {
-                null => await StartAsync(0, past, auth, cancellationToken),
+                null => await StartAsync(0, cluster, auth, cancellationToken),
                 0 => throw new CommandException(ExitCode.Wrong,
-                    $"no port of 127.0.0.1 can be opened ({error.Message}): see that the device lo has this address", e),
+                    $"no port of 127.0.0.1 can be opened ({error.Message}): check that the loopback interface has this address", e),
                 _ => throw new CommandException(ExitCode.Usage, $"port {port} {problem}: name another with --port, or leave it out", e),
             };
         }
     }
 
-    private static WebApplication Build(int port, ClusterIndex past, SessionAuthenticator auth)
+    private static WebApplication Build(int port, ClusterIndex cluster, SessionAuthenticator auth)
     {
         // Use the empty builder, so that only the command line configures the server, not files or the environment.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(UiServer).Assembly.GetName().Name });
@@ -97,7 +97,7 @@ internal static class UiServer
         builder.Services.AddRazorComponents().AddInteractiveServerComponents();
         // ASP.NET creates a key at its start, by default in the user's home folder. No key is needed after this process.
         builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
-        builder.Services.AddSingleton(past.Journals).AddSingleton(past).AddSingleton<Timeline.TimelineReader>()
+        builder.Services.AddSingleton(cluster.Journals).AddSingleton(cluster).AddSingleton<Timeline.TimelineReader>()
             .AddSingleton<Timeline.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
             .AddSingleton<ConnectionReader>().AddSingleton<MapReader>().AddScoped<ViewState>();
         var app = builder.Build();

@@ -9,8 +9,8 @@ namespace Fabric.Ui.Map;
 /// <remarks>Few nodes' policies change between two steps of dragging the timeline, so verdicts are cached. Not thread-safe.</remarks>
 internal sealed class ConnectionEvaluator
 {
-    private readonly Dictionary<NodeName, (PolicyState Policies, ServiceEvaluator Judge)> _evaluators = [];
-    private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyVerdict? Refusal)> _verdicts = [];
+    private readonly Dictionary<NodeName, (PolicyState Policies, ServiceEvaluator Evaluator)> _evaluators = [];
+    private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyVerdict? Denial)> _verdicts = [];
 
     /// <param name="nodes">The state of each pod's node, keyed by pod name.</param>
     public MapConnection Evaluate(MapConnection connection, IReadOnlyDictionary<string, NodeState> nodes)
@@ -23,7 +23,7 @@ internal sealed class ConnectionEvaluator
                 ?? FindDenial(connection, connection.Target, PolicyDirection.Ingress, ingress);
             _verdicts[(connection.Connection, connection.Network)] = cached = (egress?.Policies, ingress?.Policies, denial);
         }
-        return cached.Refusal is null ? connection : connection with { Denial = cached.Refusal };
+        return cached.Denial is null ? connection : connection with { Denial = cached.Denial };
     }
 
     private PolicyVerdict? FindDenial(MapConnection connection, string pod, PolicyDirection direction, NodeState? state)
@@ -38,6 +38,6 @@ internal sealed class ConnectionEvaluator
         var node = state.Agent!.Node;
         if (!_evaluators.TryGetValue(node, out var cached) || !ReferenceEquals(cached.Policies, state.Policies))
             _evaluators[node] = cached = (state.Policies, new ServiceEvaluator(new PolicyEvaluator(state.Policies), state.Bridge.Configured));
-        return cached.Judge;
+        return cached.Evaluator;
     }
 }

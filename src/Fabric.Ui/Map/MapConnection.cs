@@ -10,7 +10,7 @@ namespace Fabric.Ui.Map;
 public sealed record MapConnection(
     string Source, string Target, ConnectionTuple Connection, NetworkName? Network, DateTimeOffset First, DateTimeOffset Last, PolicyVerdict? Denial)
 {
-    public bool IsRefused => Denial is not null;
+    public bool IsDenied => Denial is not null;
 
     /// <summary>The protocol and port, for display.</summary>
     public string Service => Connection.Service;

@@ -24,5 +24,10 @@ public sealed record MapGroup(Selection Id, ImmutableArray<MapPod> Pods, string 
     /// <summary>Formats a count with its noun, such as <c>3 pods</c>.</summary>
     public static string Count(int number, string noun) => $"{number:n0} {noun}{(number == 1 ? "" : "s")}";
 
-    private static string NoteOf(MapNode node) => node.IsLoading ? "…" : node.IsKnown ? Count(node.Pods.Length, "pod") : "no journal";
+    private static string NoteOf(MapNode node) => node switch
+    {
+        { IsLoading: true } => "…",
+        { IsKnown: true } => Count(node.Pods.Length, "pod"),
+        _ => "no journal",
+    };
 }

@@ -7,7 +7,7 @@ namespace Fabric.Ui.Map;
 /// <param name="Path">The SVG path data.</param>
 /// <param name="X">The x coordinate of the midpoint.</param>
 /// <param name="Y">The y coordinate of the midpoint.</param>
-public sealed record MapLine(string Path, double X, double Y, bool IsRefused, ImmutableArray<MapConnection> Connections)
+public sealed record MapLine(string Path, double X, double Y, bool IsDenied, ImmutableArray<MapConnection> Connections)
 {
     private const int MaxLines = 400;
     private const int ArcWidth = 46;
@@ -24,17 +24,21 @@ public sealed record MapLine(string Path, double X, double Y, bool IsRefused, Im
                 where selected is not null ? selected.Contains(connection.Source) || selected.Contains(connection.Target) : layout.IsSmall
                 let ends = layout.Between(connection.Source, connection.Target)
                 where ends is not null
-                group connection by (ends.Value.From, ends.Value.To, connection.IsRefused) into line
-                orderby line.Key.IsRefused descending, line.Count() descending
-                select Draw(line.Key.From, line.Key.To, line.Key.IsRefused, [.. line])).Take(MaxLines),
+                group connection by (ends.Value.From, ends.Value.To, connection.IsDenied) into line
+                orderby line.Key.IsDenied descending, line.Count() descending
+                select Draw(line.Key.From, line.Key.To, line.Key.IsDenied, [.. line])).Take(MaxLines),
         ];
     }
 
     /// <summary>The names of a selection's pods.</summary>
-    public static HashSet<string> PodsOf(ClusterMap map, Selection selection) => selection.Kind == Selection.Pod ? [selection.Name]
-        : [.. map.Pods.Where(p => selection.Kind == Selection.Node ? p.Node.Value == selection.Name : p.Namespace == selection.Name).Select(p => p.Name)];
+    public static HashSet<string> PodsOf(ClusterMap map, Selection selection) => selection.Kind switch
+    {
+        Selection.Pod => [selection.Name],
+        Selection.Node => [.. map.Pods.Where(p => p.Node.Value == selection.Name).Select(p => p.Name)],
+        _ => [.. map.Pods.Where(p => p.Namespace == selection.Name).Select(p => p.Name)],
+    };
 
-    private static MapLine Draw(MapLayout.Anchor from, MapLayout.Anchor to, bool isRefused, ImmutableArray<MapConnection> connections)
+    private static MapLine Draw(MapLayout.Anchor from, MapLayout.Anchor to, bool isDenied, ImmutableArray<MapConnection> connections)
     {
         var (y1, y2) = (from.Y, to.Y);
         // Anchors in the same column are joined by an arc on their right.
@@ -42,10 +46,10 @@ public sealed record MapLine(string Path, double X, double Y, bool IsRefused, Im
         {
             var (x1, x2) = (from.Right, to.Right);
             var far = Math.Max(x1, x2) + ArcWidth;
-            return new MapLine($"M{x1} {y1}C{far} {y1} {far} {y2} {x2} {y2}", (x1 + x2 + 6.0 * far) / 8, (y1 + y2) / 2.0, isRefused, connections);
+            return new MapLine($"M{x1} {y1}C{far} {y1} {far} {y2} {x2} {y2}", (x1 + x2 + 6.0 * far) / 8, (y1 + y2) / 2.0, isDenied, connections);
         }
         var (begin, end) = from.Right <= to.Left ? (from.Right, to.Left) : (from.Left, to.Right);
         var middle = (begin + end) / 2;
-        return new MapLine($"M{begin} {y1}C{middle} {y1} {middle} {y2} {end} {y2}", middle, (y1 + y2) / 2.0, isRefused, connections);
+        return new MapLine($"M{begin} {y1}C{middle} {y1} {middle} {y2} {end} {y2}", middle, (y1 + y2) / 2.0, isDenied, connections);
     }
 }

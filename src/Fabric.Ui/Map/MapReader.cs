@@ -7,7 +7,7 @@ using Fabric.Ui.Journals;
 namespace Fabric.Ui.Map;
 
 /// <summary>Builds the map of a moment from the nodes' states and flow records. Thread-safe.</summary>
-internal sealed class MapReader(ClusterIndex past, ConnectionReader recorded)
+internal sealed class MapReader(ClusterIndex cluster, ConnectionReader recorded)
 {
     /// <summary>How far back from the moment connections are shown.</summary>
     public static readonly TimeSpan Hour = TimeSpan.FromHours(1);
@@ -22,9 +22,9 @@ internal sealed class MapReader(ClusterIndex past, ConnectionReader recorded)
     /// <param name="onPartial">Receives partial maps: only the nodes if reading their pods is slow, then the map before the connections are evaluated.</param>
     public async Task<ClusterMap> ReadAsync(DateTimeOffset? at, Action<ClusterMap> onPartial, CancellationToken cancellationToken)
     {
-        var reading = past.AtAsync(at, cancellationToken);
+        var reading = cluster.AtAsync(at, cancellationToken);
         if (await Task.WhenAny(reading, Task.Delay(s_placeholderDelay, cancellationToken)) != reading)
-            onPartial(new ClusterMap(at ?? default, [.. past.Names.Select(n => new MapNode(n, null, true, [], 0, []) { IsLoading = true })], null));
+            onPartial(new ClusterMap(at ?? default, [.. cluster.Names.Select(n => new MapNode(n, null, true, [], 0, []) { IsLoading = true })], null));
         var nodes = await reading;
         var moment = at ?? nodes.Max(n => n.Node.Journal.History.Horizon.LastTime!.Value);
         var map = new ClusterMap(moment, await Task.Run(() => BuildNodesAsync(nodes, cancellationToken), cancellationToken), null);

@@ -13,7 +13,7 @@ namespace Fabric.Ui.Reach;
 /// Blazor circuit's synchronization context. <paramref name="changed"/> is called there too, except for progress updates.
 /// </remarks>
 /// <param name="at">The moment that is to be explained.</param>
-internal sealed class CauseSearch(JournalSource journals, ClusterIndex past, ReachQuery query, DateTimeOffset at, Action changed) : IDisposable
+internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, ReachQuery query, DateTimeOffset at, Action changed) : IDisposable
 {
     private static readonly TimeSpan s_hour = TimeSpan.FromHours(1);
 
@@ -41,7 +41,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex past, Rea
 
     public static DateTimeOffset HourOf(DateTimeOffset time) => new(time.Ticks - time.Ticks % s_hour.Ticks, time.Offset);
 
-    public bool IsAbout(ReachQuery question, DateTimeOffset moment) => question == query && HourOf(moment) == _hour;
+    public bool IsAbout(ReachQuery other, DateTimeOffset moment) => other == query && HourOf(moment) == _hour;
 
     /// <summary>Whether the searched journals have grown since. Other journals don't count, because in a large cluster some are always growing.</summary>
     public bool IsStale => _nodes.IsDefault || !_nodes.All(journals.Nodes.Contains);
@@ -71,7 +71,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex past, Rea
         try
         {
             var packet = query.Packet();
-            var nodes = _nodes = await RelevantNodes.OfAsync(past, packet, at, cancellationToken);
+            var nodes = _nodes = await RelevantNodes.OfAsync(cluster, packet, at, cancellationToken);
             var newest = nodes.Max(n => n.History.Horizon.LastTime!.Value);
             var until = _hour + 2 * s_hour;
             var oldest = nodes.Max(n => n.History.Horizon.FirstTime!.Value);

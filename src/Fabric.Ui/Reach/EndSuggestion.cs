@@ -16,9 +16,9 @@ public sealed record EndSuggestion(string Name, bool IsPod, string Details)
 
     /// <summary>All pods and Services of a moment, by name.</summary>
     /// <param name="at">Null for the latest moment.</param>
-    internal static async Task<ImmutableArray<EndSuggestion>> AtAsync(ClusterIndex past, DateTimeOffset? at, CancellationToken cancellationToken)
+    internal static async Task<ImmutableArray<EndSuggestion>> AtAsync(ClusterIndex cluster, DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await past.AtAsync(at, cancellationToken);
+        var nodes = await cluster.AtAsync(at, cancellationToken);
         var pods = from node in nodes
                    from port in node.State?.State.Ports.Values ?? []
                    let podRef = port.Request?.Pod

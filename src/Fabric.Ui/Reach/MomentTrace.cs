@@ -11,9 +11,9 @@ internal static class MomentTrace
 {
     /// <param name="at">Null for the latest moment.</param>
     /// <exception cref="HistoryException">The moment is outside a journal's range.</exception>
-    public static async Task<TraceAnswer> RunAsync(ClusterIndex past, PacketQuery packet, DateTimeOffset? at, CancellationToken cancellationToken)
+    public static async Task<TraceAnswer> RunAsync(ClusterIndex cluster, PacketQuery packet, DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await RelevantNodes.OfAsync(past, packet, at, cancellationToken);
+        var nodes = await RelevantNodes.OfAsync(cluster, packet, at, cancellationToken);
         // Skip the nodes that joined later.
         var existing = nodes.Where(n => at is null || n.History.Horizon.FirstTime <= at).ToArray();
         await using var journals = await JournalSet.OpenAsync((existing.Length > 0 ? existing : [.. nodes]).Select(n => n.History.Path), cancellationToken);

@@ -11,15 +11,15 @@ internal static class RelevantNodes
 {
     /// <returns>The nodes that have hosted the source, the target or an endpoint of the target Service; the first node if there are none.</returns>
     public static async Task<ImmutableArray<NodeJournal>> OfAsync(
-        ClusterIndex past, PacketQuery question, DateTimeOffset? at, CancellationToken cancellationToken)
+        ClusterIndex cluster, PacketQuery query, DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await past.AtAsync(at, cancellationToken);
+        var nodes = await cluster.AtAsync(at, cancellationToken);
         var isRelevant = await Task.WhenAll(nodes.Select(async n =>
-            await HostsAsync(n.Node, n.State, question.Source, cancellationToken) || await HostsAsync(n.Node, n.State, question.Target, cancellationToken)));
+            await HostsAsync(n.Node, n.State, query.Source, cancellationToken) || await HostsAsync(n.Node, n.State, query.Target, cancellationToken)));
         ImmutableArray<NodeJournal> found = [.. nodes.Zip(isRelevant).Where(n => n.Second).Select(n => n.First.Node.Journal)];
         if (found.IsEmpty)
             return [.. nodes.Take(1).Select(n => n.Node.Journal)];
-        var endpoints = await EndpointsAsync(found[0], at, question, cancellationToken);
+        var endpoints = await EndpointsAsync(found[0], at, query, cancellationToken);
         return endpoints.Length == 0 ? found
             : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(e => s.State.PodCidrs.Any(c => c.Contains(e))))
                 .Select(n => n.Node.Journal)];
@@ -31,11 +31,11 @@ internal static class RelevantNodes
         // The pod may have run on this node at an earlier or later time.
         || end.Pod is { } pod && !(await new AttachmentFinder(node.Journal.History).FindAsync(pod, cancellationToken)).IsEmpty;
 
-    private static async Task<IpAddress[]> EndpointsAsync(NodeJournal source, DateTimeOffset? at, PacketQuery question, CancellationToken cancellationToken)
+    private static async Task<IpAddress[]> EndpointsAsync(NodeJournal source, DateTimeOffset? at, PacketQuery query, CancellationToken cancellationToken)
     {
         var moment = await source.History.MomentAsync(at is null ? null : new EventBound(null, at), cancellationToken);
         var services = await ServiceHistory.OfAsync(source.History, moment, cancellationToken);
-        return [.. services.Frontends.Where(f => question.Target.Pod == $"{f.Namespace}/{f.Name}" || f.Addresses.Any(a => a.Address == question.Target.Address))
+        return [.. services.Frontends.Where(f => query.Target.Pod == $"{f.Namespace}/{f.Name}" || f.Addresses.Any(a => a.Address == query.Target.Address))
             .SelectMany(f => f.Endpoints).Select(e => e.Address).Distinct()];
     }
 }

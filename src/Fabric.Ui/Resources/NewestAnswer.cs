@@ -8,19 +8,19 @@ namespace Fabric.Ui.Resources;
 /// <summary>Runs a query for cluster-wide state against the most up-to-date node journal.</summary>
 internal static class NewestAnswer
 {
-    private const int MaxTried = 3;
+    private const int MaxNodesTried = 3;
 
     /// <summary>Tries the nodes with the newest events, because their agents were running.</summary>
     /// <returns>Null if their journals have no answer.</returns>
     public static async Task<T?> AskAsync<T>(
-        ImmutableArray<(NodeIndex Node, PastState? State)> nodes, DateTimeOffset? at, Func<PastAnswers, Task<T>> ask, CancellationToken cancellationToken)
+        ImmutableArray<(NodeIndex Node, PastState? State)> nodes, DateTimeOffset? at, Func<PastAnswers, Task<T>> query, CancellationToken cancellationToken)
         where T : class
     {
-        foreach (var (node, _) in nodes.Where(n => n.State is not null).OrderByDescending(n => n.State!.State.Hlc).Take(MaxTried))
+        foreach (var (node, _) in nodes.Where(n => n.State is not null).OrderByDescending(n => n.State!.State.Hlc).Take(MaxNodesTried))
         {
             try
             {
-                return await ask(await PastAnswers.AtAsync(node.Journal.History, at is null ? null : new EventBound(null, at), cancellationToken));
+                return await query(await PastAnswers.AtAsync(node.Journal.History, at is null ? null : new EventBound(null, at), cancellationToken));
             }
             catch (HistoryException)
             {

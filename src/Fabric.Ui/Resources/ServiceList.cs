@@ -15,10 +15,10 @@ internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceLis
         string Name, ImmutableArray<IpAddress> Addresses, ImmutableArray<string> Ports, ImmutableArray<TrafficEnd> Endpoints, TrafficCounts Counts);
 
     public static async Task<ServiceList> ReadAsync(
-        ClusterIndex past, DateTimeOffset? at, ImmutableArray<TrafficRecord> records, CancellationToken cancellationToken)
+        ClusterIndex cluster, DateTimeOffset? at, ImmutableArray<TrafficRecord> records, CancellationToken cancellationToken)
     {
         var traffic = records.Where(r => r.Flow.Service is not null).ToLookup(r => $"{r.Flow.Service}");
-        var nodes = await past.AtAsync(at, cancellationToken);
+        var nodes = await cluster.AtAsync(at, cancellationToken);
         if (await NewestAnswer.AskAsync(nodes, at, answers => answers.ServicesAsync(cancellationToken), cancellationToken)
             is not { Scope: not ServiceScope.Off } served)
         {

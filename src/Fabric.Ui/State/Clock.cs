@@ -11,8 +11,12 @@ public static class Clock
     public static string Day(DateTimeOffset time) => Text(time, "yyyy-MM-dd");
 
     /// <summary>The shortest format that distinguishes times in a range of this length.</summary>
-    public static string Short(DateTimeOffset time, TimeSpan range) =>
-        Text(time, range.TotalDays > 2 ? "MM-dd HH:mm" : range.TotalMinutes > 20 ? "HH:mm" : "HH:mm:ss");
+    public static string Short(DateTimeOffset time, TimeSpan range) => range switch
+    {
+        { TotalDays: > 2 } => Text(time, "MM-dd HH:mm"),
+        { TotalMinutes: > 20 } => Text(time, "HH:mm"),
+        _ => Text(time, "HH:mm:ss"),
+    };
 
     private static string Text(DateTimeOffset time, string format) => time.ToLocalTime().ToString(format, CultureInfo.InvariantCulture);
 }

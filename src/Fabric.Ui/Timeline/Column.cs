@@ -6,17 +6,17 @@ namespace Fabric.Ui.Timeline;
 /// <param name="From">The start time.</param>
 /// <param name="To">The end time, and the start of the next column. Selecting the column shows the state at this time.</param>
 /// <param name="Events">How many events there were in all journals.</param>
-/// <param name="IsFolded">Whether the column is a collapsed idle period, which is longer than a normal column.</param>
-public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events, bool IsFolded)
+/// <param name="IsCollapsed">Whether the column is a collapsed idle period, which is longer than a normal column.</param>
+public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events, bool IsCollapsed)
 {
     /// <summary>Divides a time range into columns.</summary>
     /// <param name="seconds">All seconds with events, oldest first.</param>
     /// <param name="targetCount">The approximate number of columns.</param>
-    /// <param name="foldIdle">Whether to collapse each idle period into one column.</param>
-    public static ImmutableArray<Column> Divide(ImmutableArray<BusySecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool foldIdle)
+    /// <param name="collapseIdle">Whether to collapse each idle period into one column.</param>
+    public static ImmutableArray<Column> Divide(ImmutableArray<BusySecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
     {
         var (first, end) = (from.ToUnixTimeSeconds(), Math.Max(to.ToUnixTimeSeconds(), from.ToUnixTimeSeconds() + 1));
-        var periods = foldIdle ? BusyPeriods(seconds, first, end, Math.Max(30, (end - first) / 60)) : [(first, end)];
+        var periods = collapseIdle ? BusyPeriods(seconds, first, end, Math.Max(30, (end - first) / 60)) : [(first, end)];
         var width = Math.Max(1, (periods.Sum(s => s.End - s.First) + targetCount - 1) / targetCount);
         var columns = ImmutableArray.CreateBuilder<Column>();
         var next = IndexFrom(seconds, first);
@@ -24,18 +24,18 @@ public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events,
         foreach (var (begin, until) in periods.Append((end, end)))
         {
             if (begin > at)
-                Add(begin, isFolded: true);
+                Add(begin, isCollapsed: true);
             while (at < until)
-                Add(Math.Min(at + width, until), isFolded: false);
+                Add(Math.Min(at + width, until), isCollapsed: false);
         }
         return columns.ToImmutable();
 
-        void Add(long until, bool isFolded)
+        void Add(long until, bool isCollapsed)
         {
             var events = 0L;
             for (; next < seconds.Length && seconds[next].End <= until; next++)
                 events += seconds[next].Events;
-            columns.Add(new Column(DateTimeOffset.FromUnixTimeSeconds(at), DateTimeOffset.FromUnixTimeSeconds(until), events, isFolded));
+            columns.Add(new Column(DateTimeOffset.FromUnixTimeSeconds(at), DateTimeOffset.FromUnixTimeSeconds(until), events, isCollapsed));
             at = until;
         }
     }

@@ -11,12 +11,12 @@ namespace Fabric.Ui.Timeline;
 internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
 {
     private ImmutableArray<Mark> _marks = [];
-    private long? _read;
+    private long? _lastReadTimestamp;
 
     /// <returns>The same array as long as the marks stay the same.</returns>
     public async Task<ImmutableArray<Mark>> ReadAsync(CancellationToken cancellationToken)
     {
-        if (_read is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshEvery / 2))
+        if (_lastReadTimestamp is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshEvery / 2))
             return _marks;
         var since = journals.Nodes.Min(n => n.History.Horizon.FirstTime!.Value);
         var denials = (await traffic.ReadAsync(new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, HasDenials = true }, cancellationToken)).Denials;
@@ -28,7 +28,7 @@ internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
                select new Mark(minute.Max(d => d.Minute.Last), MarkKind.Denial, minute.MaxBy(d => d.Minute.Connections).Node, 0,
                    $"{MapGroup.Count(count, "connection")} denied"),
         ];
-        _read = Stopwatch.GetTimestamp();
+        _lastReadTimestamp = Stopwatch.GetTimestamp();
         return marks.SequenceEqual(_marks) ? _marks : _marks = marks;
     }
 }

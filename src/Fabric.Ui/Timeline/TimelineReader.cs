@@ -7,7 +7,7 @@ namespace Fabric.Ui.Timeline;
 
 /// <summary>Reads the timeline's data for the whole cluster: event counts per second, and markers.</summary>
 /// <remarks>Shared by all browser sessions, and updated incrementally when journals grow. Thread-safe.</remarks>
-internal sealed class TimelineReader(ClusterIndex past, DenialMarks denials)
+internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 {
     private readonly SemaphoreSlim _lock = new(1);
     private readonly Dictionary<NodeName, (long Through, ImmutableArray<Mark> Marks)> _marks = [];
@@ -29,7 +29,7 @@ internal sealed class TimelineReader(ClusterIndex past, DenialMarks denials)
     /// <param name="onCounts">Receives the event counts early, before the slower search for markers.</param>
     public async Task<Data> ReadAsync(CancellationToken cancellationToken, Action<Data>? onCounts = null)
     {
-        var nodes = await past.NodesAsync(cancellationToken);
+        var nodes = await cluster.NodesAsync(cancellationToken);
         if (_loadedNodes != nodes)
             onCounts?.Invoke(new Data(Sum(nodes, _denied), _data.Marks));
         await _lock.WaitAsync(cancellationToken);
@@ -39,7 +39,7 @@ internal sealed class TimelineReader(ClusterIndex past, DenialMarks denials)
             if (_loadedNodes == nodes && _denied == denied)
                 return _data;
             await Task.WhenAll(nodes.Except(_loadedNodes)
-                .Select(n => past.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
+                .Select(n => cluster.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
             _data = new Data(Sum(nodes, denied), [.. _marks.Values.SelectMany(m => m.Marks).Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
             (_loadedNodes, _denied) = (nodes, denied);
             return _data;

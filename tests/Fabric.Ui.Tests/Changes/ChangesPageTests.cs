@@ -8,18 +8,18 @@ namespace Fabric.Ui.Tests.Changes;
 
 public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
 {
-    private LostDatabase _story = null!;
+    private PolicyOutage _outage = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await LostDatabase.TellAsync();
-        ShownStory.Register(Services, _story.Source);
+        _outage = await PolicyOutage.CreateAsync();
+        UiFixture.Register(Services, _outage.Source);
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await DisposeAsync();
-        await _story.DisposeAsync();
+        await _outage.DisposeAsync();
     }
 
     private ViewState State => Services.GetRequiredService<ViewState>();
@@ -82,7 +82,7 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
 
     private IRenderedComponent<ChangesPage> Compare()
     {
-        State.Set(("since", Fabric.Messages.Rfc3339TimeConverter.Text(_story.Whole)));
+        State.Set(("since", Fabric.Messages.Rfc3339TimeConverter.Text(_outage.LastAllowedAt)));
         return Render<ChangesPage>();
     }
 }

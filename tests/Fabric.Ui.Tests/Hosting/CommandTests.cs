@@ -6,7 +6,7 @@ namespace Fabric.Ui.Tests.Hosting;
 /// <summary>Runs <c>fabric ui</c> as a process. The CLI replaces itself with the web UI's executable.</summary>
 public sealed class CommandTests : IDisposable
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
 
@@ -15,7 +15,7 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task The_command_prints_a_link_and_cleans_up_when_stopped()
     {
-        await using var story = await ShownStory.TellAsync();
+        await using var story = await UiFixture.CreateAsync();
         using var command = Start("fabric", "ui", "--journal", story.Path);
 
         var link = await LinkAsync(command);
@@ -62,7 +62,7 @@ public sealed class CommandTests : IDisposable
     {
         using var command = Start("fabric", ["ui", .. arguments]);
 
-        var errors = await command.StandardError.ReadToEndAsync().WaitAsync(s_patience);
+        var errors = await command.StandardError.ReadToEndAsync().WaitAsync(s_timeout);
 
         Assert.Equal($"fabric: {message}\n", errors);
     }
@@ -72,14 +72,14 @@ public sealed class CommandTests : IDisposable
     {
         Skip.IfNot(Environment.IsPrivilegedProcess, "only root can give up a capability");
         Skip.If(int.Parse(await File.ReadAllTextAsync("/proc/sys/net/ipv4/ip_unprivileged_port_start")) <= 80, "everybody may open port 80 here");
-        await using var story = await ShownStory.TellAsync();
+        await using var story = await UiFixture.CreateAsync();
         using var command = Start("/usr/bin/setpriv", "--bounding-set=-net_bind_service", "--inh-caps=-net_bind_service",
             PathOf("fabric"), "ui", "--journal", story.Path, "--port", "80");
 
-        var said = await LinkAsync(command);
+        var output = await LinkAsync(command);
         command.Kill();
 
-        Assert.Equal("fabric: port 80 can't be opened (Permission denied): name another with --port, or leave it out\n", said);
+        Assert.Equal("fabric: port 80 can't be opened (Permission denied): name another with --port, or leave it out\n", output);
     }
 
     private Process Start(string program, params string[] arguments)
@@ -96,14 +96,14 @@ public sealed class CommandTests : IDisposable
 
     /// <returns>The printed link, or the error output if there is none.</returns>
     private static async Task<string> LinkAsync(Process command) =>
-        await command.StandardOutput.ReadLineAsync().WaitAsync(s_patience) ?? await command.StandardError.ReadToEndAsync();
+        await command.StandardOutput.ReadLineAsync().WaitAsync(s_timeout) ?? await command.StandardError.ReadToEndAsync();
 
     private static string PathOf(string program) => Path.Combine(AppContext.BaseDirectory, program);
 
     private static async Task EndAsync(Process command)
     {
         using var kill = Process.Start("kill", ["-TERM", $"{command.Id}"]);
-        using var deadline = new CancellationTokenSource(s_patience);
+        using var deadline = new CancellationTokenSource(s_timeout);
         await command.WaitForExitAsync(deadline.Token);
     }
 }

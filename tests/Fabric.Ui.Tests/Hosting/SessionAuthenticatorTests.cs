@@ -7,34 +7,34 @@ namespace Fabric.Ui.Tests.Hosting;
 
 public sealed class SessionAuthenticatorTests : IAsyncLifetime
 {
-    private readonly SessionAuthenticator _visitors = new();
+    private readonly SessionAuthenticator _authenticator = new();
     private readonly HttpClient _browser = new(new SocketsHttpHandler { UseCookies = false, UseProxy = false });
-    private ShownStory _story = null!;
+    private UiFixture _fixture = null!;
     private Microsoft.AspNetCore.Builder.WebApplication _page = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await ShownStory.TellAsync();
-        _page = await UiServer.StartAsync(null, new ClusterIndex(_story.Source), _visitors, CancellationToken.None);
+        _fixture = await UiFixture.CreateAsync();
+        _page = await UiServer.StartAsync(null, new ClusterIndex(_fixture.Source), _authenticator, CancellationToken.None);
     }
 
     public async Task DisposeAsync()
     {
         _browser.Dispose();
         await _page.DisposeAsync();
-        await _story.DisposeAsync();
+        await _fixture.DisposeAsync();
     }
 
     [Fact]
     public async Task The_link_gives_the_session_key_once_and_sets_no_cookie()
     {
-        var link = $"/session?token={_visitors.Token}";
+        var link = $"/session?token={_authenticator.Token}";
 
-        using var welcome = await AskAsync(HttpMethod.Post, link);
+        using var session = await AskAsync(HttpMethod.Post, link);
         using var again = await AskAsync(HttpMethod.Post, link);
-        using var connection = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await welcome.Content.ReadAsStringAsync());
+        using var connection = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await session.Content.ReadAsStringAsync());
 
-        Assert.False(welcome.Headers.Contains("Set-Cookie"));
+        Assert.False(session.Headers.Contains("Set-Cookie"));
         Assert.Equal((HttpStatusCode.Forbidden, HttpStatusCode.OK), (again.StatusCode, connection.StatusCode));
     }
 
@@ -63,7 +63,7 @@ public sealed class SessionAuthenticatorTests : IAsyncLifetime
     [Fact]
     public async Task A_path_that_looks_like_a_host_does_not_redirect()
     {
-        using var answer = await AskAsync(HttpMethod.Get, $"//elsewhere.example/?token={_visitors.Token}");
+        using var answer = await AskAsync(HttpMethod.Get, $"//elsewhere.example/?token={_authenticator.Token}");
 
         Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
         Assert.DoesNotContain("elsewhere", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -76,9 +76,9 @@ public sealed class SessionAuthenticatorTests : IAsyncLifetime
     [InlineData("localhost:9444", "null")]
     public async Task A_cross_origin_request_is_refused_even_with_the_key(string host, string? origin)
     {
-        using var welcome = await AskAsync(HttpMethod.Post, $"/session?token={_visitors.Token}");
+        using var session = await AskAsync(HttpMethod.Post, $"/session?token={_authenticator.Token}");
 
-        using var answer = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await welcome.Content.ReadAsStringAsync(), host, origin);
+        using var answer = await AskAsync(HttpMethod.Post, "/_blazor/negotiate", await session.Content.ReadAsStringAsync(), host, origin);
 
         Assert.Equal(HttpStatusCode.Forbidden, answer.StatusCode);
     }
@@ -100,8 +100,8 @@ public sealed class SessionAuthenticatorTests : IAsyncLifetime
         var port = new Uri(_page.Urls.Single()).Port;
 
         var refused = await Assert.ThrowsAsync<CommandException>(
-            () => UiServer.StartAsync(port, new ClusterIndex(_story.Source), new SessionAuthenticator(), CancellationToken.None));
-        await using var other = await UiServer.StartAsync(null, new ClusterIndex(_story.Source), new SessionAuthenticator(), CancellationToken.None);
+            () => UiServer.StartAsync(port, new ClusterIndex(_fixture.Source), new SessionAuthenticator(), CancellationToken.None));
+        await using var other = await UiServer.StartAsync(null, new ClusterIndex(_fixture.Source), new SessionAuthenticator(), CancellationToken.None);
 
         Assert.Equal($"port {port} is taken on this machine: name another with --port, or leave it out", refused.Message);
         Assert.NotEqual(port, new Uri(other.Urls.Single()).Port);

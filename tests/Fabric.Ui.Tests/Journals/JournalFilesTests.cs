@@ -7,28 +7,28 @@ namespace Fabric.Ui.Tests.Journals;
 public sealed class JournalFilesTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fab-t");
-    private ShownStory _story = null!;
+    private UiFixture _fixture = null!;
 
     private string Bundle => Path.Combine(_folder.FullName, $"night{JournalBundle.Extension}");
 
     public async Task InitializeAsync()
     {
-        _story = await ShownStory.TellAsync();
-        await JournalBundle.ExportAsync(_story.Source.Nodes.Single().History, Bundle, null, null, null, CancellationToken.None);
+        _fixture = await UiFixture.CreateAsync();
+        await JournalBundle.ExportAsync(_fixture.Source.Nodes.Single().History, Bundle, null, null, null, CancellationToken.None);
     }
 
     public async Task DisposeAsync()
     {
-        await _story.DisposeAsync();
+        await _fixture.DisposeAsync();
         _folder.Delete(recursive: true);
     }
 
     [Fact]
     public async Task A_bundle_is_read_as_its_journal_would_be()
     {
-        await using var source = await ShownStory.OpenAsync(Bundle);
+        await using var source = await UiFixture.OpenAsync(Bundle);
 
-        Assert.Equal(_story.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
+        Assert.Equal(_fixture.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
         Assert.Equal(Path.GetFileName(Bundle), source.Origin);
     }
 
@@ -43,9 +43,9 @@ public sealed class JournalFilesTests : IAsyncLifetime
             await support.SaveAsync(file, CancellationToken.None);
         }
 
-        await using var source = await ShownStory.OpenAsync(file);
+        await using var source = await UiFixture.OpenAsync(file);
 
-        Assert.Equal(_story.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
+        Assert.Equal(_fixture.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class JournalFilesTests : IAsyncLifetime
         var part = Path.Combine(_folder.FullName, "part.gz");
         await File.WriteAllBytesAsync(part, (await File.ReadAllBytesAsync(Bundle))[..2000]);
 
-        var refused = await Assert.ThrowsAsync<HistoryException>(() => ShownStory.OpenAsync(part));
+        var refused = await Assert.ThrowsAsync<HistoryException>(() => UiFixture.OpenAsync(part));
 
         Assert.StartsWith($"{part} is ", refused.Message, StringComparison.Ordinal);
     }
@@ -62,7 +62,7 @@ public sealed class JournalFilesTests : IAsyncLifetime
     [Fact]
     public async Task Two_journals_of_one_node_are_refused()
     {
-        var refused = await Assert.ThrowsAsync<CommandException>(() => ShownStory.OpenAsync(Bundle, _story.Path));
+        var refused = await Assert.ThrowsAsync<CommandException>(() => UiFixture.OpenAsync(Bundle, _fixture.Path));
 
         Assert.Contains("is a second journal of node-a", refused.Message, StringComparison.Ordinal);
     }

@@ -7,9 +7,9 @@ namespace Fabric.Ui.Tests.Journals;
 public sealed class NodeIndexTests
 {
     [Fact]
-    public async Task Each_moment_has_the_pods_that_the_journal_has_then()
+    public async Task The_index_matches_a_full_replay_at_each_moment()
     {
-        await using var story = await ShownStory.TellAsync();
+        await using var story = await UiFixture.CreateAsync();
         var history = story.Source.Nodes.Single().History;
         var past = new ClusterIndex(story.Source);
         var first = history.Horizon.FirstTime!.Value;
@@ -19,19 +19,19 @@ public sealed class NodeIndexTests
         foreach (var at in moments.Select(s => first.AddSeconds(s)))
         {
             var (_, state) = Assert.Single(await past.AtAsync(at, CancellationToken.None));
-            var told = await history.StateAsync(new EventBound(null, at), CancellationToken.None);
+            var expected = await history.StateAsync(new EventBound(null, at), CancellationToken.None);
 
-            Assert.Equal(told.Moment.Ordering, state!.Moment.Ordering);
-            Assert.Equal(PodsOf(told), PodsOf(state));
-            Assert.Equal(told.State.Tunnels.Keys, state.State.Tunnels.Keys);
-            Assert.Equal(told.State.PodCidrs, state.State.PodCidrs.AsEnumerable());
+            Assert.Equal(expected.Moment.Ordering, state!.Moment.Ordering);
+            Assert.Equal(PodsOf(expected), PodsOf(state));
+            Assert.Equal(expected.State.Tunnels.Keys, state.State.Tunnels.Keys);
+            Assert.Equal(expected.State.PodCidrs, state.State.PodCidrs.AsEnumerable());
         }
     }
 
     [Fact]
     public async Task Before_its_first_event_a_node_is_not_known()
     {
-        await using var story = await ShownStory.TellAsync();
+        await using var story = await UiFixture.CreateAsync();
         var first = story.Source.Nodes.Single().History.Horizon.FirstTime!.Value;
 
         var (_, state) = Assert.Single(await new ClusterIndex(story.Source).AtAsync(first.AddSeconds(-1), CancellationToken.None));

@@ -8,18 +8,18 @@ namespace Fabric.Ui.Tests.Map;
 
 public sealed class NetworkMapTests : BunitContext, IAsyncLifetime
 {
-    private ShownStory _story = null!;
+    private UiFixture _fixture = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await ShownStory.TellAsync();
-        ShownStory.Register(Services, _story.Source);
+        _fixture = await UiFixture.CreateAsync();
+        UiFixture.Register(Services, _fixture.Source);
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await DisposeAsync();
-        await _story.DisposeAsync();
+        await _fixture.DisposeAsync();
     }
 
     [Fact]

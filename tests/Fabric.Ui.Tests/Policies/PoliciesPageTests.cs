@@ -16,18 +16,18 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     private const string Policy =
         "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: db}\nspec: {podSelector: {matchLabels: {app: db}}}\n";
 
-    private LostDatabase _story = null!;
+    private PolicyOutage _outage = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await LostDatabase.TellAsync();
-        ShownStory.Register(Services, _story.Source);
+        _outage = await PolicyOutage.CreateAsync();
+        UiFixture.Register(Services, _outage.Source);
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await DisposeAsync();
-        await _story.DisposeAsync();
+        await _outage.DisposeAsync();
     }
 
     private ViewState State => Services.GetRequiredService<ViewState>();
@@ -48,7 +48,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void The_allowed_peers_depend_on_the_selected_moment()
     {
-        State.GoTo(_story.Whole);
+        State.GoTo(_outage.LastAllowedAt);
         State.Select(new Selection(Selection.Policy, "NetworkPolicy/default/db"));
 
         var page = Render<PoliciesPage>();
@@ -70,7 +70,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void An_uploaded_policy_shows_the_connections_it_would_deny_and_a_fix()
     {
-        Services.AddSingleton<IPolicyDryRun>(new Trials());
+        Services.AddSingleton<IPolicyDryRun>(new FakeDryRun());
 
         var page = Drop(Policy);
 
@@ -82,14 +82,14 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
         });
     }
 
-    private IRenderedComponent<PolicyTrial> Drop(string text)
+    private IRenderedComponent<DryRunForm> Drop(string text)
     {
-        var page = Render<PolicyTrial>();
+        var page = Render<DryRunForm>();
         page.FindComponent<InputFile>().UploadFiles(InputFileContent.CreateFromText(text, "policy.yaml"));
         return page;
     }
 
-    private sealed class Trials : IPolicyDryRun
+    private sealed class FakeDryRun : IPolicyDryRun
     {
         public Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
         {

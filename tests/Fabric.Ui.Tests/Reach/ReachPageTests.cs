@@ -8,18 +8,18 @@ namespace Fabric.Ui.Tests.Reach;
 
 public sealed class ReachPageTests : BunitContext, IAsyncLifetime
 {
-    private LostDatabase _story = null!;
+    private PolicyOutage _outage = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await LostDatabase.TellAsync();
-        ShownStory.Register(Services, _story.Source);
+        _outage = await PolicyOutage.CreateAsync();
+        UiFixture.Register(Services, _outage.Source);
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await DisposeAsync();
-        await _story.DisposeAsync();
+        await _outage.DisposeAsync();
     }
 
     private ViewState State => Services.GetRequiredService<ViewState>();
@@ -46,11 +46,11 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void The_verdict_follows_the_selected_moment()
     {
-        State.GoTo(_story.Whole);
+        State.GoTo(_outage.LastAllowedAt);
         var page = Ask("5432");
         page.WaitForAssertion(() => Assert.StartsWith("✓ Yes", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
 
-        State.GoTo(_story.Lost);
+        State.GoTo(_outage.FirstDeniedAt);
 
         page.WaitForAssertion(() => Assert.StartsWith("✗ No", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
     }
@@ -58,7 +58,7 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void A_missing_pod_is_not_blamed_on_a_policy()
     {
-        State.Set((ReachQuery.FromParameter, LostDatabase.Client), (ReachQuery.ToParameter, "default/gone"));
+        State.Set((ReachQuery.FromParameter, PolicyOutage.Client), (ReachQuery.ToParameter, "default/gone"));
 
         var page = Render<ReachPage>();
 
@@ -108,7 +108,7 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
 
     private IRenderedComponent<ReachPage> Ask(string port)
     {
-        State.Set((ReachQuery.FromParameter, LostDatabase.Client), (ReachQuery.ToParameter, LostDatabase.Server), (ReachQuery.PortParameter, port));
+        State.Set((ReachQuery.FromParameter, PolicyOutage.Client), (ReachQuery.ToParameter, PolicyOutage.Server), (ReachQuery.PortParameter, port));
         return Render<ReachPage>();
     }
 

@@ -13,19 +13,19 @@ public sealed class VerdictPeriodTests
     {
         var answer = Answer(wasAnswered: true, Flip(10, false), Flip(30, true));
 
-        var stretches = VerdictPeriod.Of(answer, s_start.AddMinutes(60));
+        var periods = VerdictPeriod.Of(answer, s_start.AddMinutes(60));
 
-        Assert.Equal([(0, 10, true), (10, 30, false), (30, 60, true)], stretches.Select(s => (Minutes(s.From), Minutes(s.To), s.IsAnswered)));
-        Assert.Same(answer.Flips[0], VerdictPeriod.At(stretches, s_start.AddMinutes(12)).StartedBy);
-        Assert.Null(VerdictPeriod.At(stretches, s_start.AddMinutes(5)).StartedBy);
+        Assert.Equal([(0, 10, true), (10, 30, false), (30, 60, true)], periods.Select(s => (Minutes(s.From), Minutes(s.To), s.IsAnswered)));
+        Assert.Same(answer.Flips[0], VerdictPeriod.At(periods, s_start.AddMinutes(12)).StartedBy);
+        Assert.Null(VerdictPeriod.At(periods, s_start.AddMinutes(5)).StartedBy);
     }
 
     [Fact]
     public void A_fault_with_an_unknown_start_creates_no_period()
     {
-        var stretches = VerdictPeriod.Of(Answer(wasAnswered: true, Flip(10, false) with { WasBrief = true }), s_start.AddMinutes(60));
+        var periods = VerdictPeriod.Of(Answer(wasAnswered: true, Flip(10, false) with { WasBrief = true }), s_start.AddMinutes(60));
 
-        Assert.Equal((0, 60, true), (Minutes(stretches[0].From), Minutes(stretches[0].To), Assert.Single(stretches).IsAnswered));
+        Assert.Equal((0, 60, true), (Minutes(periods[0].From), Minutes(periods[0].To), Assert.Single(periods).IsAnswered));
     }
 
     private static WhyAnswer Answer(bool wasAnswered, params WhyFlip[] flips) =>

@@ -13,8 +13,8 @@ public sealed class ViewTests : BunitContext
     [InlineData(true)]
     public async Task A_late_result_does_not_replace_that_of_a_newer_load(bool isFault)
     {
-        await using var story = await ShownStory.TellAsync();
-        ShownStory.Register(Services, story.Source);
+        await using var story = await UiFixture.CreateAsync();
+        UiFixture.Register(Services, story.Source);
         var view = Render<Echo>();
 
         await view.InvokeAsync(() =>

@@ -26,9 +26,9 @@ public sealed class ColumnTests
     {
         var seconds = Seconds(0, 86_399);
 
-        var columns = Column.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, foldIdle: true);
+        var columns = Column.Divide(seconds, s_midnight, s_midnight.AddDays(1), 100, collapseIdle: true);
 
-        var idle = Assert.Single(columns, c => c.IsFolded);
+        var idle = Assert.Single(columns, c => c.IsCollapsed);
         Assert.True(idle.To - idle.From > TimeSpan.FromHours(23));
         Assert.True(columns.Length > 50, "the two busy moments share the rest");
     }

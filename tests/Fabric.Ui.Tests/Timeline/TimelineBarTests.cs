@@ -7,18 +7,18 @@ namespace Fabric.Ui.Tests.Timeline;
 
 public sealed class TimelineBarTests : BunitContext, IAsyncLifetime
 {
-    private ShownStory _story = null!;
+    private UiFixture _fixture = null!;
 
     public async Task InitializeAsync()
     {
-        _story = await ShownStory.TellAsync();
-        ShownStory.Register(Services, _story.Source);
+        _fixture = await UiFixture.CreateAsync();
+        UiFixture.Register(Services, _fixture.Source);
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
         await DisposeAsync();
-        await _story.DisposeAsync();
+        await _fixture.DisposeAsync();
     }
 
     private ViewState State => Services.GetRequiredService<ViewState>();
@@ -52,9 +52,9 @@ public sealed class TimelineBarTests : BunitContext, IAsyncLifetime
 
         timeline.WaitForAssertion(() =>
         {
-            var signs = timeline.FindAll("use title").Select(t => t.TextContent).ToArray();
-            Assert.Contains(signs, s => s.Contains("node-a: attachment failed at interface: the pod's namespace is gone", StringComparison.Ordinal));
-            Assert.Contains(signs, s => s.Contains("node-a: agent 0.1.0 started", StringComparison.Ordinal));
+            var markers = timeline.FindAll("use title").Select(t => t.TextContent).ToArray();
+            Assert.Contains(markers, s => s.Contains("node-a: attachment failed at interface: the pod's namespace is gone", StringComparison.Ordinal));
+            Assert.Contains(markers, s => s.Contains("node-a: agent 0.1.0 started", StringComparison.Ordinal));
         });
     }
 

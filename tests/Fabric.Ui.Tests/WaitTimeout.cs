@@ -3,7 +3,7 @@ using Bunit;
 
 namespace Fabric.Ui.Tests;
 
-internal static class Patience
+internal static class WaitTimeout
 {
     /// <summary>Raises bUnit's wait timeout. The default of one second is too short for a busy machine.</summary>
     [ModuleInitializer]

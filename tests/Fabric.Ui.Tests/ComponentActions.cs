@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Components;
 
 namespace Fabric.Ui.Tests;
 
-internal static class Acting
+internal static class ComponentActions
 {
     /// <summary>Waits until an element exists and is enabled, then acts on it. bUnit alone would also click a disabled button.</summary>
     /// <remarks>Journal queries can trigger a render at any time, so the element is found and used on the renderer's dispatcher.</remarks>

@@ -6,7 +6,7 @@ using Fabric.Ui.Journals;
 namespace Fabric.Ui.Tests.Reach;
 
 /// <summary>Journals of two nodes: default/web can reach default/db until a policy update changes the allowed port.</summary>
-internal sealed class LostDatabase : IAsyncDisposable
+internal sealed class PolicyOutage : IAsyncDisposable
 {
     public const string Client = "default/web";
     public const string Server = "default/db";
@@ -16,17 +16,17 @@ internal sealed class LostDatabase : IAsyncDisposable
     private readonly WrittenNode _a;
     private readonly WrittenNode _b;
 
-    private LostDatabase(WrittenNode a, WrittenNode b, JournalSource source) => (_a, _b, Source) = (a, b, source);
+    private PolicyOutage(WrittenNode a, WrittenNode b, JournalSource source) => (_a, _b, Source) = (a, b, source);
 
     public JournalSource Source { get; }
 
     /// <summary>The last moment at which the connection was allowed.</summary>
-    public DateTimeOffset Whole { get; private init; }
+    public DateTimeOffset LastAllowedAt { get; private init; }
 
     /// <summary>The first moment at which the connection was denied.</summary>
-    public DateTimeOffset Lost { get; private init; }
+    public DateTimeOffset FirstDeniedAt { get; private init; }
 
-    public static async Task<LostDatabase> TellAsync()
+    public static async Task<PolicyOutage> CreateAsync()
     {
         var clock = new WrittenClock();
         var (a, b) = (await WrittenNode.MakeAsync(1, clock), await WrittenNode.MakeAsync(2, clock));
@@ -35,11 +35,11 @@ internal sealed class LostDatabase : IAsyncDisposable
         await a.AttachAsync(Client);
         await b.AttachAsync(Server);
         await b.ChangePoliciesAsync(Allowing(5432, "NetworkPolicy default/db was created"));
-        var whole = clock.Now;
+        var lastAllowedAt = clock.Now;
         await b.ChangePoliciesAsync(Allowing(5433, "NetworkPolicy default/db changed"));
-        var lost = clock.Now;
+        var firstDeniedAt = clock.Now;
         await a.AttachAsync("default/other");
-        return new LostDatabase(a, b, await ShownStory.OpenAsync(a.Path, b.Path)) { Whole = whole, Lost = lost };
+        return new PolicyOutage(a, b, await UiFixture.OpenAsync(a.Path, b.Path)) { LastAllowedAt = lastAllowedAt, FirstDeniedAt = firstDeniedAt };
     }
 
     public async ValueTask DisposeAsync()
@@ -51,13 +51,13 @@ internal sealed class LostDatabase : IAsyncDisposable
 
     private static PoliciesChanged Allowing(ushort port, string because)
     {
-        const string Everybody = "10.244.0.0/16";
+        const string ClusterCidr = "10.244.0.0/16";
         return new PoliciesChanged(because,
             [
-                new PolicyRule(1, s_policy, "ingress[0]", PolicyDirection.Ingress, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, [Everybody],
+                new PolicyRule(1, s_policy, "ingress[0]", PolicyDirection.Ingress, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, [ClusterCidr],
                     [PortRange.Parse($"tcp/{port}")]),
             ],
-            [], [new PeerSetChanged(Everybody, [PolicyPeer.Parse(Everybody)], [])], [],
+            [], [new PeerSetChanged(ClusterCidr, [PolicyPeer.Parse(ClusterCidr)], [])], [],
             [new PodPolicies("default", "db", null, false, true, false, [new AppliedRule(1)]) { IngressPolicies = [s_policy] }], []);
     }
 }

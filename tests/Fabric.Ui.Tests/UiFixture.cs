@@ -10,20 +10,20 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Fabric.Ui.Tests;
 
 /// <summary>Sets up the web UI's services for the journal of <see cref="Story"/>, or for other journals.</summary>
-internal sealed class ShownStory : IAsyncDisposable
+internal sealed class UiFixture : IAsyncDisposable
 {
     private readonly Story _story;
 
-    private ShownStory(Story story, JournalSource source) => (_story, Source) = (story, source);
+    private UiFixture(Story story, JournalSource source) => (_story, Source) = (story, source);
 
     public JournalSource Source { get; }
 
     public string Path => _story.Path;
 
-    public static async Task<ShownStory> TellAsync()
+    public static async Task<UiFixture> CreateAsync()
     {
         var story = await Story.TellAsync();
-        return new ShownStory(story, await OpenAsync(story.Path));
+        return new UiFixture(story, await OpenAsync(story.Path));
     }
 
     public static Task<JournalSource> OpenAsync(params string[] journals) =>
