@@ -112,6 +112,24 @@ public sealed class RedactionTests
             + $"in namespace {_redaction.Learn("ns", "shop")}", $"{redacted!["sets"]![0]!["set"]}");
     }
 
+    [Theory]
+    [InlineData("Control Detection Time Expired")]
+    [InlineData("Administratively Down")]
+    [InlineData("Disk quota exceeded")]
+    [InlineData("warn: Unhandled exception")]
+    public void Common_messages_of_other_programs_are_kept(string message) => Assert.Equal(message, _redaction.Redact(message));
+
+    [Fact]
+    public void A_stack_trace_keeps_its_method_signatures_and_the_rest_is_redacted()
+    {
+        const string Frame = "   at Fabric.History.NodeHistory.BisectAsync(PersistenceId stream, Predicate`1 predicate)";
+
+        var redacted = _redaction.Redact($"no pod zqx {Frame} in /zqx/a.cs:line 7");
+
+        Assert.Contains(Frame, redacted, StringComparison.Ordinal);
+        Assert.DoesNotContain("zqx", redacted, StringComparison.Ordinal);
+    }
+
     private string Redact(string manifest, string json) => Encoding.UTF8.GetString(
         _redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, manifest, default, Encoding.UTF8.GetBytes(json))).Payload.Span);
 

@@ -41,7 +41,8 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     public string Learn(string kind, string name) => MapName(kind, name);
 
     /// <summary>Replaces addresses, ids and the names learned so far in any text, such as a line of a log.</summary>
-    public string Redact(string text) => CookieText().Replace(FreeText(text), RedactCookie);
+    /// <remarks>Method signatures in stack traces are kept: they contain no user data, and their words are not in the vocabulary.</remarks>
+    public string Redact(string text) => ReplaceParts(text, StackFrame(), part => CookieText().Replace(FreeText(part), RedactCookie), frame => frame.Value);
 
     /// <summary>Replaces a label value, even if it is a common word.</summary>
     public string RedactLabel(string value) => pseudonyms.Name(GenericKind, value);
@@ -167,6 +168,9 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     /// <summary>Matches the VTEP in an OpenFlow learn action, which is printed as a hexadecimal number.</summary>
     [GeneratedRegex("(?<=load:0x)[0-9a-f]{1,8}(?=->NXM_NX_TUN_IPV4_DST)")]
     private static partial Regex LoadedVtep();
+
+    [GeneratedRegex(@"   at (Fabric|Akka|System|Microsoft)\.[\w.<>`|+,\[\]]+\([\w `&*,\[\]]*\)", RegexOptions.ExplicitCapture)]
+    private static partial Regex StackFrame();
 
     [GeneratedRegex("cookie=0x(?<bits>[0-9a-f]{1,16})")]
     private static partial Regex CookieText();

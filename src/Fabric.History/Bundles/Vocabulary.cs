@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.History;
 
-/// <summary>The words of Fabric's own code and of the programs that it works with. Redaction replaces every name that has another word in it.</summary>
+/// <summary>The words that Fabric and the programs around it print. Redaction replaces every name that contains any other word.</summary>
 /// <remarks>An allowlist also protects fields and messages that are added later. <c>make docs</c> writes the generated part.</remarks>
 internal static partial class Vocabulary
 {
-    private static readonly FrozenSet<string> s_words = Read("vocabulary.txt").Concat(Read("vocabulary.generated.txt"))
+    private static readonly FrozenSet<string> s_words = Read("vocabulary.txt").Concat(Read("vocabulary.printed.txt"))
         .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Whether a name consists of known words, numbers and single letters.</summary>

@@ -45,6 +45,23 @@ public sealed class StoredJournalTests
         Assert.InRange(new FileInfo(Path.Combine(Folder(), $"{version}.db")).Length, 1, MaxBytes);
     }
 
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public async Task A_redacted_bundle_of_a_stored_journal_still_replays(string version)
+    {
+        await using var stored = await StoredJournal.OpenAsync(Path.Combine(Folder(), $"{version}.db"));
+        var bundle = stored.History.Path + JournalBundle.Extension;
+
+        await JournalBundle.ExportAsync(stored.History, bundle, null, null, Redaction.WithKey("secret"), s_none);
+
+        await using var redacted = await NodeHistory.OpenAsync(await JournalBundle.UnpackAsync(bundle, $"{bundle}.d", s_none), s_none);
+        Assert.Equal(await StepsAsync(stored.History), await StepsAsync(redacted));
+
+        static ValueTask<List<(Type Event, int Changes)>> StepsAsync(NodeHistory history) =>
+            Replay.RunAsync(history, NodeState.Initial, history.Horizon.LastOrdering, s_none)
+                .Select(step => (step.Event.Event.GetType(), step.Changes.Length)).ToListAsync(s_none);
+    }
+
     /// <summary>
     /// If an event type is in no stored journal, add a new journal and leave the existing ones unchanged:
     /// <c>FABRIC_STORE_JOURNAL=0.2.0 dotnet test tests/Fabric.History.Tests --filter StoredJournalTests</c> writes it.
