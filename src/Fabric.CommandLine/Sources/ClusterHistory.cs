@@ -35,6 +35,9 @@ public sealed class ClusterHistory : IDisposable
 
     public MembersAnswer Members { get; }
 
+    /// <summary>The nodes that were looked for and whose history is missing, each with the reason.</summary>
+    public IReadOnlyDictionary<NodeName, string> Lost => _lost;
+
     /// <summary>A sentence for each node that was looked for and whose history is missing, and for an archive that does not answer.</summary>
     public IEnumerable<string> Gaps =>
     [

@@ -20,7 +20,7 @@ internal sealed class ClusterIndex(JournalSource journals)
     public JournalSource Journals => journals;
 
     /// <summary>The node names, available before any journal is indexed.</summary>
-    public ImmutableArray<NodeName> Names => [.. journals.Nodes.Select(n => n.Node)];
+    public ImmutableArray<NodeName> Names => [.. journals.Nodes.Select(n => n.Node).Distinct()];
 
     /// <summary>Returns the nodes' indexes, after updating those whose journals have changed.</summary>
     public async Task<ImmutableArray<NodeIndex>> NodesAsync(CancellationToken cancellationToken)
@@ -31,9 +31,9 @@ internal sealed class ClusterIndex(JournalSource journals)
             if (_indexed == journals.Nodes)
                 return _nodes;
             var current = journals.Nodes;
-            var known = _nodes.ToDictionary(n => n.Node);
-            _nodes = [.. await Task.WhenAll(current.Select(j => known.GetValueOrDefault(j.Node) is { } old && old.Journal == j ? Task.FromResult(old)
-                : ThrottleAsync(() => NodeIndex.ReadAsync(j, _decoder, known.GetValueOrDefault(j.Node), cancellationToken), cancellationToken)))];
+            var known = _nodes.ToDictionary(n => n.Journal.Key);
+            _nodes = [.. await Task.WhenAll(current.Select(j => known.GetValueOrDefault(j.Key) is { } old && old.Journal == j ? Task.FromResult(old)
+                : ThrottleAsync(() => NodeIndex.ReadAsync(j, _decoder, known.GetValueOrDefault(j.Key), cancellationToken), cancellationToken)))];
             _indexed = current;
             return _nodes;
         }
@@ -46,7 +46,7 @@ internal sealed class ClusterIndex(JournalSource journals)
     /// <summary>The nodes' states at a moment, ordered by node; null where a journal does not cover the moment.</summary>
     public async Task<ImmutableArray<(NodeIndex Node, PastState? State)>> AtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = (await NodesAsync(cancellationToken)).RemoveAll(node => node.Journal.LeftAt < (at ?? DateTimeOffset.MaxValue));
+        var nodes = (await NodesAsync(cancellationToken)).RemoveAll(node => !node.Journal.Covers(at));
         return [.. nodes.Zip(await Task.WhenAll(nodes.Select(n => ThrottleAsync(() => n.AtAsync(at, cancellationToken), cancellationToken))))];
     }
 

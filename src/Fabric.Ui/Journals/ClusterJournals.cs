@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Fabric.Cli;
 using Fabric.CommandLine;
@@ -26,25 +27,33 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         using var history = await ClusterHistory.OpenAsync(_agent, new HistoryRange(request.Since), cancellationToken);
         // Without remoting, the agent can't reach other nodes.
         var nodes = status.Remoting is null ? [status.Node] : await history.ListNodesAsync();
-        var missing = ImmutableSortedDictionary.CreateBuilder<NodeName, string>();
-        var journals = await NodeQuery.ForEachAsync(nodes, async node =>
+        var (byNode, missing) = (known.ToLookup(journal => journal.Node), new ConcurrentDictionary<NodeName, string>());
+        var uids = history.Members.Members.Where(member => !member.IsFormer).ToLookup(member => member.Node, member => member.NodeUid);
+        var journals = await NodeQuery.ForEachAsync(nodes, async node => NodeJournal.Chain(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
+        foreach (var (node, reason) in history.Lost)
+            missing.TryAdd(node, reason);
+        return new CurrentJournals([.. journals.SelectMany(own => own).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());
+
+        async Task<List<NodeJournal>> ReadAsync(NodeName node, List<NodeJournal> old)
         {
-            var old = known.FirstOrDefault(j => j.Node == node);
             if (!history.IsMember(node))
-                return old is { LeftAt: not null } ? old : await RestoreAsync(history, node, cancellationToken);
+                return old is [.., { LeftAt: not null }] ? old : await RestoreAsync(history, node, null, cancellationToken);
             try
             {
-                return (node == status.Node ? await OpenLocalAsync(status, old, cancellationToken) : null) ?? await FetchAsync(node, old, cancellationToken);
+                var uid = uids[node].FirstOrDefault("");
+                var previous = old.Find(journal => journal.Installation == uid);
+                var own = (node == status.Node ? await OpenLocalAsync(status, previous, cancellationToken) : null)
+                    ?? await FetchAsync(node, previous, cancellationToken);
+                var earlier = previous is null ? await RestoreAsync(history, node, own.History.Horizon.FirstTime, cancellationToken) : old[..^1];
+                return [.. earlier, own with { Installation = uid }];
             }
             catch (Exception e) when (e is CommandException or HistoryException or Actors.JournalException)
             {
-                lock (missing)
-                    missing[node] = e.Message;
+                missing[node] = e.Message;
                 // Keep the previous copy.
-                return old ?? await RestoreAsync(history, node, cancellationToken);
+                return old.Count > 0 ? old : await RestoreAsync(history, node, null, cancellationToken);
             }
-        }, cancellationToken);
-        return new CurrentJournals([.. journals.OfType<NodeJournal>().OrderBy(j => j.Node)], missing.ToImmutable());
+        }
     }
 
     public void Dispose()
@@ -71,7 +80,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     /// <summary>Fetches a copy, unless nothing has happened since the last one.</summary>
     private async Task<NodeJournal> FetchAsync(NodeName node, NodeJournal? old, CancellationToken cancellationToken)
     {
-        if (old is { LeftAt: null })
+        if (old is not null)
         {
             var newest = PathFor(node, AdminPaths.Events) + EventQueryText.Format(new EventQuery { Limit = 1 });
             await foreach (var line in _agent.GetLinesAsync(newest, cancellationToken))
@@ -93,15 +102,25 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         }
     }
 
-    /// <returns>Null if the archive has no journal of the node.</returns>
-    private async Task<NodeJournal?> RestoreAsync(ClusterHistory history, NodeName node, CancellationToken cancellationToken)
+    /// <summary>The node's archived journals, oldest first.</summary>
+    /// <param name="before">Where its agent's own journal begins; null if it has no agent.</param>
+    private async Task<List<NodeJournal>> RestoreAsync(ClusterHistory history, NodeName node, DateTimeOffset? before, CancellationToken cancellationToken)
     {
-        if (await history.RestoreAsync(node) is not { } restored)
-            return null;
-        var folder = Path.Combine(_folder.Value.FullName, $"{Interlocked.Increment(ref _copies)}");
-        Directory.Move(Path.GetDirectoryName(restored.Journal)!, folder);
-        var journal = await NodeJournal.OpenAsync(Path.Combine(folder, Path.GetFileName(restored.Journal)), folder, cancellationToken);
-        return history.IsMember(node) ? journal : journal with { LeftAt = history.LeftAt(node) ?? restored.Periods[^1].To };
+        var journals = new List<NodeJournal>();
+        if (before <= request.Since || await history.RestoreAsync(node) is not { } restored)
+            return journals;
+        foreach (var period in restored.Periods.Where(period => !(period.From >= before)))
+        {
+            var folder = Path.Combine(_folder.Value.FullName, $"{Interlocked.Increment(ref _copies)}");
+            Directory.Move(Path.GetDirectoryName(period.Journal)!, folder);
+            var journal = await NodeJournal.OpenAsync(Path.Combine(folder, Path.GetFileName(period.Journal)), folder, cancellationToken);
+            journals.Add(journal with { Installation = folder, LeftAt = period.To });
+        }
+
+        // A dead member is still shown as it last was.
+        if (before is null)
+            journals[^1] = journals[^1] with { LeftAt = history.IsMember(node) ? null : history.LeftAt(node) ?? restored.Periods[^1].To };
+        return journals;
     }
 
     /// <summary>Addresses the agent's own node directly, which also works without remoting.</summary>

@@ -10,7 +10,7 @@ using Fabric.Messages;
 
 namespace Fabric.Ui.Journals;
 
-/// <summary>Holds one open journal per node for the web UI, and refreshes them as they grow.</summary>
+/// <summary>Holds the nodes' open journals for the web UI, and refreshes them as they grow.</summary>
 /// <remarks>
 /// Thread-safe. Views use <see cref="OpenAsync(CancellationToken)"/> to run the same queries as the CLI. Cluster-wide queries that must be fast use
 /// <see cref="Nodes"/>, which are already open.
@@ -40,7 +40,7 @@ internal sealed class JournalSource : IAsyncDisposable
     /// <summary>The admin socket of the agent that supplies the journals; null when reading files.</summary>
     public string? AdminSocket => (_origin as ClusterJournals)?.AdminSocket;
 
-    /// <summary>The nodes' journals, ordered by node. Don't keep them: they are closed some time after a refresh replaces them.</summary>
+    /// <summary>By node, and a reinstalled node's oldest first. Don't keep them: they are closed some time after a refresh replaces them.</summary>
     public ImmutableArray<NodeJournal> Nodes => _current.Nodes;
 
     /// <summary>The nodes whose journals could not be opened or refreshed, each with the reason.</summary>
@@ -51,9 +51,13 @@ internal sealed class JournalSource : IAsyncDisposable
 
     /// <exception cref="CommandException">No journal is available.</exception>
     /// <exception cref="HistoryException">A specified file is missing or is not a journal.</exception>
-    public static async Task<JournalSource> OpenAsync(UiRequest request, CancellationToken cancellationToken)
+    public static async Task<JournalSource> OpenAsync(UiRequest request, CancellationToken cancellationToken) =>
+        await OpenAsync(await OriginAsync(request, cancellationToken), cancellationToken);
+
+    /// <exception cref="CommandException">No journal is available.</exception>
+    public static async Task<JournalSource> OpenAsync(IJournalOrigin origin, CancellationToken cancellationToken)
     {
-        var source = new JournalSource(await OriginAsync(request, cancellationToken));
+        var source = new JournalSource(origin);
         try
         {
             await source.RefreshAsync(cancellationToken);
@@ -85,7 +89,7 @@ internal sealed class JournalSource : IAsyncDisposable
             catch (Exception e) when (e is CommandException or HistoryException or Actors.JournalException or IOException)
             {
                 // Keep showing the old journals, which carry their own end time.
-                _current = _current with { Missing = _current.Nodes.ToImmutableSortedDictionary(n => n.Node, _ => e.Message) };
+                _current = _current with { Missing = _current.Nodes.DistinctBy(n => n.Node).ToImmutableSortedDictionary(n => n.Node, _ => e.Message) };
             }
             if (hasChanged || !missing.Keys.SequenceEqual(Missing.Keys))
                 Refreshed?.Invoke();
@@ -123,7 +127,7 @@ internal sealed class JournalSource : IAsyncDisposable
     {
         var old = _current.Nodes;
         _current = await _origin.RefreshAsync(old, cancellationToken);
-        foreach (var journal in old.Except(_current.Nodes))
+        foreach (var journal in old.ExceptBy(_current.Nodes.Select(n => n.History), n => n.History))
             _replaced.Enqueue((journal, Stopwatch.GetTimestamp()));
         while (_replaced.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.Since) > CloseDelay)
             await _replaced.Dequeue().Journal.DisposeAsync();

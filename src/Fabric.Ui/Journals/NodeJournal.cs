@@ -7,8 +7,27 @@ namespace Fabric.Ui.Journals;
 /// <param name="Folder">The temporary folder of a fetched copy, deleted on disposal; null if this object does not own the file.</param>
 internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? Folder) : IAsyncDisposable
 {
-    /// <summary>Set for a deleted node, which later moments don't show.</summary>
+    /// <summary>Set for a deleted node, and for a journal that has a successor. Later moments don't show it.</summary>
     public DateTimeOffset? LeftAt { get; init; }
+
+    /// <summary>Set if another journal of the node has the time before.</summary>
+    public DateTimeOffset? Since { get; init; }
+
+    /// <summary>Tells a node's journals apart. It stays the same when one is reopened with more events.</summary>
+    public string Installation { get; init; } = "";
+
+    public (NodeName, string) Key => (Node, Installation);
+
+    /// <summary>Divides the time among one node's journals, so that each moment has at most one.</summary>
+    /// <param name="journals">Oldest first.</param>
+    public static IEnumerable<NodeJournal> Chain(IReadOnlyList<NodeJournal> journals) => journals.Select((journal, i) => journal with
+    {
+        Since = i > 0 ? journal.History.Horizon.FirstTime : null,
+        LeftAt = i + 1 < journals.Count ? new[] { journal.LeftAt, journals[i + 1].History.Horizon.FirstTime }.Min() : journal.LeftAt,
+    });
+
+    /// <param name="at">Null for the newest moment.</param>
+    public bool Covers(DateTimeOffset? at) => !(LeftAt <= (at ?? DateTimeOffset.MaxValue)) && !(Since > at);
 
     /// <exception cref="HistoryException">There is no such file, or it has no event.</exception>
     /// <exception cref="Fabric.Actors.JournalException">The file is not a journal, or is damaged.</exception>

@@ -10,7 +10,7 @@ namespace Fabric.Ui.Timeline;
 internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 {
     private readonly SemaphoreSlim _lock = new(1);
-    private readonly Dictionary<NodeName, (long Through, ImmutableArray<Mark> Marks)> _marks = [];
+    private readonly Dictionary<(NodeName, string), (long Through, ImmutableArray<Mark> Marks)> _marks = [];
     private Data _data = new([], []);
     private ImmutableArray<NodeIndex> _loadedNodes = [];
     private ImmutableArray<Mark> _denied = [];
@@ -40,7 +40,8 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
                 return _data;
             await Task.WhenAll(nodes.Except(_loadedNodes)
                 .Select(n => cluster.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
-            _data = new Data(Sum(nodes, denied), [.. _marks.Values.SelectMany(m => m.Marks).Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
+            var marks = nodes.SelectMany(n => _marks.GetValueOrDefault(n.Journal.Key, (Through: 0, Marks: [])).Marks.Where(m => n.Journal.Covers(m.Time)));
+            _data = new Data(Sum(nodes, denied), [.. marks.Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
             (_loadedNodes, _denied) = (nodes, denied);
             return _data;
         }
@@ -54,12 +55,12 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
     {
         (long Through, ImmutableArray<Mark> Marks) known;
         lock (_marks)
-            known = _marks.GetValueOrDefault(journal.Node, (0, []));
+            known = _marks.GetValueOrDefault(journal.Key, (0, []));
         try
         {
             var found = await MarkReader.ReadAsync(journal, known.Through, cancellationToken);
             lock (_marks)
-                _marks[journal.Node] = (journal.History.Horizon.LastOrdering, [.. known.Marks, .. found]);
+                _marks[journal.Key] = (journal.History.Horizon.LastOrdering, [.. known.Marks, .. found]);
         }
         catch (JournalException)
         {
