@@ -98,7 +98,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
 
     private async Task ForwardAsync(AdminRequest request, string node, AdminRoute route)
     {
-        DemandMethod(request.Context, HttpMethods.Get, "another node can only be asked");
+        DemandMethod(request.Context, HttpMethods.Get, "only GET is forwarded to another node: send this request to that node's own agent");
         if (NodeName.Fault(node) is { } fault)
             throw new AdminException(400, fault, "node", node);
         if (remoting is null)

@@ -161,7 +161,7 @@ public sealed class AgentClient : IDisposable
         {
             path = method == HttpMethod.Get
                 ? On(other, path)
-                : throw new CommandException(ExitCode.Usage, $"--node {other}: another node can only be asked; run this command on {other}");
+                : throw new CommandException(ExitCode.Usage, $"--node {other}: only queries are forwarded to another node; run this command on {other}");
         }
         using var request = new HttpRequestMessage(method, _prefix + path) { Content = content };
         HttpResponseMessage response;

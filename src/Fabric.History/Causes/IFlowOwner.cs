@@ -15,9 +15,6 @@ public interface IFlowOwner : IContribution
     /// <summary>Returns an owner's display name; null if it belongs to another feature.</summary>
     string? Describe(PersistenceId owner);
 
-    /// <summary>The name of a table that only this feature uses; null for any other.</summary>
-    string? NameOfTable(PipelineTable table) => null;
-
     /// <summary>The streams that contain an owner's events.</summary>
     Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
 

@@ -42,7 +42,8 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
     {
         var incoming = context.Request;
         incoming.Path = new PathString($"/{string.Join('/', path[1..])}");
-        if (HttpMethods.IsGet(incoming.Method) && incoming.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Segments or ArchiveRoutes.Segment or ArchiveRoutes.Index)
+        if (HttpMethods.IsGet(incoming.Method)
+            && incoming.Path.Value is ArchiveRoutes.Nodes or ArchiveRoutes.Segments or ArchiveRoutes.Segment or ArchiveRoutes.Index)
         {
             await archive.HandleAsync(context, hidesErrors);
             return;

@@ -68,7 +68,9 @@ internal sealed class FrontProxy
                 extra[Uri.UnescapeDataString(header[found.Length..].ToLowerInvariant())] = Values(header);
         }
 
-        return Values(_userHeaders) is [var user, ..] ? new AccessReviewSpec(null, user, Values(_uidHeaders).FirstOrDefault(), Values(_groupHeaders), extra) : null;
+        return Values(_userHeaders) is [var user, ..]
+            ? new AccessReviewSpec(null, user, Values(_uidHeaders).FirstOrDefault(), Values(_groupHeaders), extra)
+            : null;
 
         string[] Values(params string[] names) => [.. names.SelectMany(name => headers[name]).OfType<string>().Where(value => value.Length > 0)];
     }

@@ -26,7 +26,8 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
     /// <param name="node">The one whose agent the command asks first.</param>
     /// <returns>The command's exit code.</returns>
     /// <exception cref="ArchiveException">A limit is reached, or the command can't be started.</exception>
-    public async Task<int> RunAsync(Question question, TeamScope team, NodeName node, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+    public async Task<int> RunAsync(
+        Question question, TeamScope team, NodeName node, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(s_timeout, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -54,7 +55,8 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private static async Task<int> RelayAsync(Process process, byte[] input, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+    private static async Task<int> RelayAsync(
+        Process process, byte[] input, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         using var turn = new SemaphoreSlim(1);
         var sentBytes = 0L;

@@ -62,7 +62,8 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
     }
 
     private static async Task SendAsync(HttpResponse response, AnswerPart part, CancellationToken cancellationToken) =>
-        await response.Body.WriteAsync((byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.AnswerPart), (byte)'\n'], cancellationToken);
+        await response.Body.WriteAsync(
+            (byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.AnswerPart), (byte)'\n'], cancellationToken);
 
     private static async Task<Question> ReadQuestionAsync(HttpRequest request, CancellationToken cancellationToken)
     {

@@ -46,7 +46,8 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
         var (key, now) = (JsonSerializer.Serialize(review, HistoryApiJson.Default.AccessReviewSpec), time.GetUtcNow());
         if (_allowed.TryGetValue(key, out DateTimeOffset until) && now < until)
             return;
-        if (await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken) is not { Status.Allowed: true })
+        var answer = await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken);
+        if (answer is not { Status.Allowed: true })
             throw new ArchiveException(HttpStatusCode.Forbidden, $"the user {review.User} has no role for this question: ask an administrator for one");
         _allowed.Set(key, now + s_validity, new MemoryCacheEntryOptions { Size = 1 });
     }

@@ -31,7 +31,8 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
             foreach (var node in all.Nodes.Except(answered))
                 answers.AddRange(await ReadNodeAsync(restore, node, isWanted, limit, deadline.Token));
         }
-        catch (Exception e) when (e is ArchiveException or JsonException or IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is ArchiveException or JsonException or IOException or OperationCanceledException
+            && !cancellationToken.IsCancellationRequested)
         {
             log.Warn($"a policy test lacks the connections of archived nodes: {e.Message}");
         }

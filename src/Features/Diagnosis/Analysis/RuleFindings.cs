@@ -135,7 +135,9 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             : await new TraceReport(histories).CauseAsync(exchange, cancellationToken);
         // The event that ends the period is no part of it.
         var last = period.IsOpen ? source.End : period.To.AddMilliseconds(-1);
-        var atTarget = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { Ruling: { } ruling } ? await DenialAtTargetAsync(leg, exchange, ruling) : null;
+        var atTarget = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { Ruling: { } ruling }
+            ? await DenialAtTargetAsync(leg, exchange, ruling)
+            : null;
         if (source.Team is { } team)
         {
             var findings = new TeamRuleFindings(team, _policies, histories, cancellationToken);

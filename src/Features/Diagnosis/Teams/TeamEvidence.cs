@@ -33,7 +33,8 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         var portNames = timeline.Versions.SelectMany(version => version.Service.Ports, (_, port) => port.Name).Distinct().ToList();
         var versions = from version in timeline.Versions
                        let service = version.Service
-                       select new ServiceVersion(version.Period, new ServiceRecord(service.Namespace, name, service.Addresses, [.. service.Ports.Select(PortOf)],
+                       select new ServiceVersion(version.Period, new ServiceRecord(
+                           service.Namespace, name, service.Addresses, [.. service.Ports.Select(PortOf)],
                            InternalPolicy: service.InternalPolicy, ExternalPolicy: service.ExternalPolicy, SourceRanges: service.SourceRanges));
         var endpoints = timeline.Endpoints.Select(e => new EndpointPeriod(e.Period, e.Address, e.State, e.Port is null ? null : PortOf(e.Port)));
         return new ServiceTimeline(timeline.RecordedSince, [.. versions], [.. endpoints], [], []);

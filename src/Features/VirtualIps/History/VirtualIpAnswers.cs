@@ -44,7 +44,7 @@ public static class VirtualIpAnswers
     {
         var addresses = await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.Addresses, answers.At.State.Ordering, cancellationToken)
             ?? throw new HistoryException($"the journal at {answers.History.Path} does not tell who had which address of the cluster at #{answers.At.State.Ordering}: "
-                + "this node had not read that yet, or retention has dropped it; fabric events --kind observed shows what is left");
+                + "this node had not received it yet, or retention has dropped it; fabric events --kind observed shows what is left");
         var assignments =
             await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.AddressAssignments, answers.At.State.Ordering, cancellationToken);
         var asOf = answers.At.AsOf is { StoppedAt: null } whole ? whole with { StoppedAt = addresses.StoppedAt ?? assignments?.StoppedAt } : answers.At.AsOf;

@@ -29,7 +29,8 @@ public sealed class TeamCommandTests
     [InlineData("domains --at 2026-05-03T00:00:00Z", "was created at 2026-05-04")]
     public async Task What_a_team_may_not_ask_is_refused(string arguments, string reason)
     {
-        var refusal = await Assert.ThrowsAsync<CommandException>(() => TeamCommand.RunAsync(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), s_team));
+        var refusal = await Assert.ThrowsAsync<CommandException>(
+            () => TeamCommand.RunAsync(arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), s_team));
         Assert.Equal(ExitCode.Usage, refusal.ExitCode);
         Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
     }
