@@ -33,8 +33,8 @@ internal static class Investigation
                 outcomes.AddTo(route);
                 await HostPortFindings.RefineAsync(source, route);
             }
-            if (source.Team is { } team)
-                plans.ForEach(new TeamRoutes(source, team).Limit);
+            if (source is { Team: { } team, Contacts: { } contacts })
+                plans.ForEach(new TeamRoutes(source, team, contacts).Limit);
             return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."), .. await GapsAsync(source, histories)];
         }
         finally

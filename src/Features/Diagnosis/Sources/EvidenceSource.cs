@@ -59,6 +59,9 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Null if the answer may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
+    /// <summary>Null unless the question is a team's.</summary>
+    public TeamContacts? Contacts => _team?.Contacts;
+
     /// <summary>Whether there are too many nodes to ask all for a name.</summary>
     public bool IsLarge => IsLive && nodes.Length > MaxNodesSearched;
 

@@ -21,6 +21,9 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
     public bool HasFlow(TrafficFlow flow, OutcomeCount attempts) => _pods[flow.Source.Address].Any(seen =>
         KeyOf(seen.Record.Flow) == KeyOf(flow) && IsDuring(seen.Record, new Period(attempts.First, attempts.Last)));
 
+    public bool HasLeg(Route route, Leg leg) => _pods[route.Source].Any(seen =>
+        KeyOf(seen.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port) && IsDuring(seen.Record, leg.Period));
+
     /// <summary>Some records have only the endpoint: those of a headless Service, and denials behind kube-proxy.</summary>
     public bool HasService(ServiceTimeline service)
     {

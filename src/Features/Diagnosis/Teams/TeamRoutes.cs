@@ -3,8 +3,11 @@ using Fabric.CommandLine;
 namespace Fabric.Diagnosis;
 
 /// <summary>Limits investigated routes to a team's connections, and points it to those who can repair what it can't.</summary>
-/// <remarks>A route to or from another namespace needs a recorded attempt. Otherwise questions could map that namespace's rules.</remarks>
-internal sealed class TeamRoutes(EvidenceSource source, TeamScope team)
+/// <remarks>
+/// A route from another namespace, or to anything outside the team's, needs a recorded attempt. Otherwise questions could map other namespaces' rules,
+/// because any address may lead to one of their Services.
+/// </remarks>
+internal sealed class TeamRoutes(EvidenceSource source, TeamScope team, TeamContacts contacts)
 {
     public static Remedy AskAdministrators { get; } = new("Send this answer to the cluster's administrators.");
 
@@ -16,10 +19,10 @@ internal sealed class TeamRoutes(EvidenceSource source, TeamScope team)
         var isOwnTarget = team.Owns(target.Service?.Versions[^1].Service.Key) || target.Ends.Any(end => team.Owns(end.Pod));
         foreach (var route in plan.Routes.ToList())
         {
-            var isShared = IsOthers(route.Client) || !isOwnTarget && (target.Service is not null || target.Ends.Any(IsOthers));
-            var unobserved = route.Legs.FindAll(leg => (isShared || IsOthers(leg.Target)) && !IsObserved(route, leg));
+            var isShared = IsOthers(route.Client) || !isOwnTarget;
+            var unobserved = route.Legs.FindAll(leg => (isShared || !team.Owns(leg.Target.Pod)) && !IsObserved(route, leg));
             route.Legs.RemoveAll(unobserved.Contains);
-            route.Findings.RemoveAll(finding => finding.Leg is { } leg && unobserved.Contains(leg));
+            route.Findings.RemoveAll(finding => finding.Leg is { } leg ? unobserved.Contains(leg) : finding is { Cause: Cause.Policy, Failures: [] });
             if (!isOwnTarget && !team.Owns(route.Client.Pod) || isShared && route is { Attempts: [], Legs: [] })
                 plan.Routes.Remove(route);
             for (var i = 0; i < route.Findings.Count; i++)
@@ -27,7 +30,9 @@ internal sealed class TeamRoutes(EvidenceSource source, TeamScope team)
         }
     }
 
-    private static bool IsObserved(Route route, Leg leg) => leg.Arrivals.Count > 0 || route.Attempts.Exists(attempt => attempt.Leg == leg);
+    /// <summary>Datagrams without a reply have a flow record, but no attempts.</summary>
+    private bool IsObserved(Route route, Leg leg) =>
+        leg.Arrivals.Count > 0 || route.Attempts.Exists(attempt => attempt.Leg == leg) || contacts.HasLeg(route, leg);
 
     /// <summary>An address without a name may be that of a hidden pod.</summary>
     private bool IsOthers(ConnectionEnd end) =>

@@ -25,6 +25,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await own.StartAsync();
         _user = lab.AddUser(own.Ns, own.Ns);
         await StartOtherAsync();
+        await MustSayAsync($"why deploy/web {other.ClusterIp} -p 80", $"^. No attempt from Deployment {own.Ns}/web to {other.ClusterIp} was recorded");
         await ConnectAsync();
         await AskAboutAllowedAsync();
         await DenyAsync();
