@@ -9,13 +9,16 @@ namespace Fabric.Ui.Map;
 /// <remarks>Few nodes' policies change between two steps of dragging the timeline, so verdicts are cached. Not thread-safe.</remarks>
 internal sealed class ConnectionEvaluator
 {
-    private readonly Dictionary<NodeName, (PolicyState Policies, ServiceEvaluator Evaluator)> _evaluators = [];
+    private readonly Dictionary<NodeName, (PolicyEvaluator Policies, ServiceEvaluator Evaluator)> _evaluators = [];
     private readonly Dictionary<(ConnectionTuple, NetworkName?), (PolicyState? Egress, PolicyState? Ingress, PolicyVerdict? Denial)> _verdicts = [];
 
     /// <param name="nodes">The state of each pod's node, keyed by pod name.</param>
     public MapConnection Evaluate(MapConnection connection, IReadOnlyDictionary<string, NodeState> nodes)
     {
         var (egress, ingress) = (nodes.GetValueOrDefault(connection.Source), nodes.GetValueOrDefault(connection.Target));
+        // No rule selects a deleted pod, but that has denied nothing.
+        if (!connection.HasRecordedDenial && (egress is null && IsPod(connection.Source) || ingress is null && IsPod(connection.Target)))
+            return connection;
         if (!_verdicts.TryGetValue((connection.Connection, connection.Network), out var cached)
             || !ReferenceEquals(cached.Egress, egress?.Policies) || !ReferenceEquals(cached.Ingress, ingress?.Policies))
         {
@@ -26,18 +29,25 @@ internal sealed class ConnectionEvaluator
         return cached.Denial is null ? connection : connection with { Denial = cached.Denial };
     }
 
+    private static bool IsPod(string end) => end.Contains('/', StringComparison.Ordinal);
+
     private PolicyVerdict? FindDenial(MapConnection connection, string pod, PolicyDirection direction, NodeState? state)
     {
         var key = connection.Network is { } network ? $"{pod}@{network}" : pod;
         return state?.Policies.Pods.GetValueOrDefault(key) is { } policies
-            && EvaluatorOf(state).Evaluate(policies, direction, connection.Connection) is { IsAllowed: false } verdict ? verdict : null;
+            && EvaluatorOf(state, connection.Domains).Evaluate(policies, direction, connection.Connection) is { IsAllowed: false } verdict ? verdict : null;
     }
 
-    private ServiceEvaluator EvaluatorOf(NodeState state)
+    private ServiceEvaluator EvaluatorOf(NodeState state, IEnumerable<string> domains)
     {
         var node = state.Agent!.Node;
-        if (!_evaluators.TryGetValue(node, out var cached) || !ReferenceEquals(cached.Policies, state.Policies))
-            _evaluators[node] = cached = (state.Policies, new ServiceEvaluator(new PolicyEvaluator(state.Policies), state.Bridge.Configured));
+        if (!_evaluators.TryGetValue(node, out var cached) || !ReferenceEquals(cached.Policies.State, state.Policies))
+        {
+            var policies = new PolicyEvaluator(state.Policies);
+            _evaluators[node] = cached = (policies, new ServiceEvaluator(policies, state.Bridge.Configured));
+        }
+
+        cached.Policies.NamesOf = _ => domains;
         return cached.Evaluator;
     }
 }

@@ -29,7 +29,11 @@ internal sealed class ConnectionReader(TrafficSource traffic)
            let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
            group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into same
            select new MapConnection(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last),
-               null),
+               null)
+           {
+               Domains = [.. same.SelectMany(r => r.Flow.Target.Domains).Distinct()],
+               HasRecordedDenial = same.Any(r => r.Flow.Verdict == TrafficVerdict.Denied),
+           },
     ];
 
     private static string NameOf(TrafficEnd end) => end.Pod is null ? $"{end.Address}" : $"{end}";

@@ -10,6 +10,12 @@ namespace Fabric.Ui.Map;
 public sealed record MapConnection(
     string Source, string Target, ConnectionTuple Connection, NetworkName? Network, DateTimeOffset First, DateTimeOffset Last, PolicyVerdict? Denial)
 {
+    /// <summary>The names that the source had resolved to the target.</summary>
+    public IReadOnlyList<string> Domains { get; init; } = [];
+
+    /// <summary>Whether a node has recorded a denial, whatever the policies say at the map's time.</summary>
+    public bool HasRecordedDenial { get; init; }
+
     public bool IsDenied => Denial is not null;
 
     /// <summary>The protocol and port, for display.</summary>
