@@ -27,12 +27,14 @@ internal static class KubectlPlugin
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page)
     {
         (var kubectl, args) = Kubectl.From(args);
+        args = WithNamespaceLast(args);
         string? node = null;
         // Accept --node only before the command: some commands have an option of the same name.
         if (args is ["--node", var named, ..])
             (node, args) = (named, args[2..]);
         else if (args is [var joined, ..] && joined.StartsWith("--node=", StringComparison.Ordinal))
             (node, args) = (joined["--node=".Length..], args[1..]);
+        args = WithNamespaceLast(args);
         var isPage = args is [UiCommand.Name, ..];
         if (isPage && page is null)
             throw UiCommand.TakeOver();
@@ -61,10 +63,18 @@ internal static class KubectlPlugin
         return command.ExitCode;
     }
 
+    /// <summary>kubectl takes the namespace before a command too, and here it is an option of the command.</summary>
+    private static string[] WithNamespaceLast(string[] args) => args switch
+    {
+        ["-n" or "--namespace", _, _, ..] => [.. args[2..], .. args[..2]],
+        [var first, _, ..] when first is ['-', 'n', _, ..] || first.StartsWith("--namespace=", StringComparison.Ordinal) => [.. args[1..], first],
+        _ => args,
+    };
+
     private static bool NeedsNoCluster(string[] args) =>
         args is [] or ["version"] || args.Any(a => a is "--help" or "-h" or "--version" || a.StartsWith("--journal", StringComparison.Ordinal));
 
-    /// <returns>Null if the user has no rights at any gateway.</returns>
+    /// <returns>Null if exec is to be tried all the same.</returns>
     private static async Task<int?> RunWithoutExecAsync(PluginCommand call)
     {
         if (NeedsNoCluster(call.Arguments))

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Fabric.CommandLine.Output;
 using Fabric.Messages;
 
 namespace Fabric.CommandLine;
@@ -45,7 +44,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     public DateTimeOffset StartOf(DateTimeOffset since, DateTimeOffset until)
     {
         if (until - since > MaxRange + s_tolerance)
-            throw new CommandException(ExitCode.Usage, $"a question may cover at most {Words.Duration(MaxRange)}: choose a later --since, or add --until");
+            throw new CommandException(ExitCode.Usage, $"a question may cover at most {MaxRange.TotalHours:0} hours: choose a later --since, or add --until");
         if (until < Since)
             throw new CommandException(ExitCode.Usage, $"namespace {Namespace} was created at {Rfc3339TimeConverter.Text(Since)}: ask about a later time");
         return since > Since ? since : Since;

@@ -62,6 +62,12 @@ public sealed class KubectlPluginTests : IDisposable
         Assert.EndsWith("\n--context=prod --kubeconfig=/k exec -n fabric-system x7 -c fabric-node -- fabric ports\n", run.Asked, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("-n shop --node node-b observe", "-n shop")]
+    [InlineData("--node node-b --namespace=shop observe", "--namespace=shop")]
+    public async Task The_namespace_may_come_before_the_command(string arguments, string option) =>
+        Assert.EndsWith($"-- fabric observe {option}\n", (await RunAsync("x7 node-b True\n", arguments.Split(' '))).Asked, StringComparison.Ordinal);
+
     [Fact]
     public async Task Policies_to_test_are_read_on_this_machine()
     {

@@ -6,7 +6,7 @@ namespace Fabric.CommandLine.Commands;
 /// <summary>A feature through which users run <c>kubectl fabric</c> without the right to exec into an agent's pod.</summary>
 public interface IAgentGateway : IContribution
 {
-    /// <returns>The exit code; null if the user has no rights there either.</returns>
+    /// <returns>The exit code; null if exec is to be tried all the same.</returns>
     Task<int?> RunAsync(PluginCommand command);
 }
 

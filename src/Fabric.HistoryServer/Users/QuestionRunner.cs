@@ -39,7 +39,8 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            throw new ArchiveException(HttpStatusCode.GatewayTimeout, $"a question ends after {s_timeout.TotalMinutes:0} minutes: ask again, or about a shorter time");
+            throw new ArchiveException(HttpStatusCode.GatewayTimeout,
+                $"a question ends after {s_timeout.TotalMinutes:0} minutes: start a live observe again, and ask others about a shorter time");
         }
         catch (Win32Exception e)
         {

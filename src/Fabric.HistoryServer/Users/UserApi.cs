@@ -25,6 +25,9 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
           {"name": "questions/proxy", "singularName": "", "namespaced": true, "kind": "Question", "verbs": ["create"]}]}
         """;
 
+    /// <summary>Without it, the API server logs an error every minute. It reads version 3's index from the field <c>paths</c> too.</summary>
+    private const string EmptyOpenApi = $$"""{"swagger": "2.0", "info": {"title": "{{HistoryApi.Group}}", "version": "{{HistoryApi.Version}}"}, "paths": {} }""";
+
     public Task HandleAsync(HttpContext context)
     {
         var request = context.Request;
@@ -33,8 +36,9 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         switch (request.Method, path)
         {
             case ("GET", []):
-                context.Response.ContentType = "application/json";
-                return context.Response.WriteAsync(Discovery, context.RequestAborted);
+                return WriteJsonAsync(context, Discovery);
+            case ("GET", null) when request.Path.Value is "/openapi/v2" or "/openapi/v3":
+                return WriteJsonAsync(context, EmptyOpenApi);
             case ("POST", ["namespaces", [_, ..] ns, HistoryApi.Questions, "new", HistoryApi.Subresource]):
                 return ServeAsync(context, HistoryApi.ToAsk(ns), (user, token) => AnswerAsync(context, user, ns, token));
             case ("GET" or "POST", [HistoryApi.Agents, var node, HistoryApi.Subresource, .. var route]):
@@ -59,6 +63,12 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         {
             await ArchiveApi.RefuseAsync(context, e);
         }
+    }
+
+    private static Task WriteJsonAsync(HttpContext context, string json)
+    {
+        context.Response.ContentType = "application/json";
+        return context.Response.WriteAsync(json, context.RequestAborted);
     }
 
     private static async Task SendAsync(HttpResponse response, AnswerPart part, CancellationToken cancellationToken) =>

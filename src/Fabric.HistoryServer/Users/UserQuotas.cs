@@ -18,7 +18,7 @@ internal sealed class UserQuotas(QuestionLimits limits) : IDisposable
         Rate(limits.PerMinute, $"you may ask {limits.PerMinute} questions a minute: wait a moment"),
         Parallel(caller => caller.User, QuestionsPerUser, 0, $"you may run {QuestionsPerUser} questions at a time: end one"),
         // A team can make any number of users, as service accounts.
-        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0, "too many questions about this namespace are running: try again"),
+        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0, "too many questions about this namespace are running: try again, or end a live observe"),
         Parallel(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 

@@ -35,7 +35,9 @@ internal sealed class HistoryGateway : IAgentGateway
 
         await Console.Error.WriteLineAsync($"fabric: you have no right to ask about namespace {candidates[0]}. Name yours with -n, or ask an administrator "
             + "for the role fabric-namespace-viewer, which comes with the history server.");
-        return null;
+        // A role may allow exec for single pods only.
+        var toListAgents = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
+        return await IsAllowedAsync(proxy, toListAgents, interrupt.Token) ? null : ExitCode.Unreachable;
     }
 
     private static PosixSignalRegistration CancelOn(PosixSignal signal, CancellationTokenSource source) => PosixSignalRegistration.Create(signal, context =>

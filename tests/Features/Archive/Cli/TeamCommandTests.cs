@@ -25,7 +25,7 @@ public sealed class TeamCommandTests
     [InlineData("why web db --since #5", "give --since and --until a time")]
     [InlineData("policies --at #5", "give --at a time")]
     [InlineData("why @policy.yaml", "'@policy.yaml' is not a pod")]
-    [InlineData("observe --since 8d", "at most 7 d")]
+    [InlineData("observe --since 8d", "at most 168 hours")]
     [InlineData("domains --at 2026-05-03T00:00:00Z", "was created at 2026-05-04")]
     public async Task What_a_team_may_not_ask_is_refused(string arguments, string reason)
     {

@@ -38,7 +38,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         var user = lab.AddUser("alice", "revoked");
         await MustSayAsync(user, "observe --since 1h -n revoked", 0, "no flow record");
         await MustSayAsync(user, "observe --since 1h -n kube-system", 3, "no right to ask about namespace kube-system");
-        await MustSayAsync(user, "observe --since 8d -n revoked", 2, "at most 7 d");
+        await MustSayAsync(user, "observe --since 8d -n revoked", 2, "at most 168 hours");
         var raw = Assert.Throws<LabException>(() => lab.Cluster.Kubectl("--kubeconfig", user, "get", "--raw", $"{HistoryApi.AgentPath("-")}/v1/ports"));
         Assert.Contains("Forbidden", raw.Message, StringComparison.Ordinal);
 
