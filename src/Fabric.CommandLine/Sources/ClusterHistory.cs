@@ -22,7 +22,7 @@ public sealed class ClusterHistory : IDisposable
     private readonly CancellationToken _cancellation;
     private readonly Dictionary<NodeName, MemberEntry> _current;
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-archive-"));
-    private readonly ConcurrentDictionary<NodeName, Lazy<Task<RestoredNode?>>> _restored = [];
+    private readonly ConcurrentDictionary<(NodeName Node, bool HasFailed), Lazy<Task<RestoredNode?>>> _restored = [];
     private readonly ConcurrentDictionary<NodeName, string> _lost = [];
     private readonly IHistoryArchive? _archive;
     private volatile string? _fault;
@@ -69,8 +69,14 @@ public sealed class ClusterHistory : IDisposable
     {
         var since = _range.Since ?? _range.Until ?? Members.At;
         var archived = await SearchAsync(archive => archive.ListNodesAsync(since, _cancellation)) ?? [];
-        foreach (var former in Members.Members.Where(m => m.IsFormer && m.Since >= since && !archived.Contains(m.Node)).OrderBy(m => m.Since))
+        foreach (var former in Members.Members.Where(m => m.IsFormer && m.Since >= since).OrderBy(m => m.Since))
+        {
+            // The archive may have only a node's new installation.
+            if (archived.Contains(former.Node) && !(IsMember(former.Node) && (await DescribeAsync(former.Node))?.From >= former.Since))
+                continue;
             _lost[former.Node] = $"it {(IsMember(former.Node) ? "was reinstalled" : "left the cluster")} at {Rfc3339TimeConverter.Text(former.Since)}";
+        }
+
         var departed = await NodeQuery.ForEachAsync(archived.Where(node => !IsMember(node)), DescribeAsync, _cancellation);
         return [.. departed.OfType<ArchivedNode>().Where(node => node.To > since)];
     }
@@ -90,7 +96,11 @@ public sealed class ClusterHistory : IDisposable
 
     /// <summary>Restores a node's files, if the archive has more of the range than its agent can give. They last until this is disposed.</summary>
     /// <returns>Null if the agent is to be asked.</returns>
-    public Task<RestoredNode?> RestoreAsync(NodeName node) => _restored.GetOrAdd(node, _ => new(() => TryAsync(archive => ChooseAsync(archive, node)))).Value;
+    public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasFailed: _restored.ContainsKey((node, true)));
+
+    /// <summary>Restores a node whose agent has failed a request. A path with too small an MTU passes only its short answers.</summary>
+    /// <returns>Null if the archive does not have it either.</returns>
+    public Task<RestoredNode?> RestoreFailedAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
 
     public void Dispose()
     {
@@ -98,9 +108,13 @@ public sealed class ClusterHistory : IDisposable
             _folder.Value.Delete(recursive: true);
     }
 
-    private async Task<RestoredNode?> ChooseAsync(IHistoryArchive archive, NodeName node)
+    private Task<RestoredNode?> RestoreAsync(NodeName node, bool hasFailed) =>
+        _restored.GetOrAdd((node, hasFailed), _ => new(() => TryAsync(archive => ChooseAsync(archive, node, hasFailed)))).Value;
+
+    private async Task<RestoredNode?> ChooseAsync(IHistoryArchive archive, NodeName node, bool hasFailed)
     {
-        var (horizon, end) = (IsMember(node) ? await HorizonAsync(archive, node) : null, _range.Until < Members.At ? _range.Until.Value : Members.At);
+        var horizon = IsMember(node) && !hasFailed ? await HorizonAsync(archive, node) : null;
+        var end = _range.Until < Members.At ? _range.Until.Value : Members.At;
         if (horizon <= (_range.Since ?? end) || await DescribeAsync(node) is not { } archived || archived.From >= horizon)
             return null;
         if (horizon is { } first && first < end && end - archived.To > s_maxLag)
@@ -110,7 +124,7 @@ public sealed class ClusterHistory : IDisposable
         }
         try
         {
-            var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value), _cancellation);
+            var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value, $"{hasFailed}"), _cancellation);
             return horizon < end || restored.Periods[^1].To is var last && last >= end ? restored
                 : restored with { EndsAt = last, Gaps = restored.Gaps.Add($"its history ends at {Rfc3339TimeConverter.Text(last)}") };
         }

@@ -6,7 +6,7 @@ namespace Fabric.History;
 /// <param name="Flip">The event that caused this outcome; null for the initial outcome.</param>
 public sealed record RuleResult(Exchange Exchange, VerdictFlip? Flip)
 {
-    public DateTimeOffset From => Flip?.Event.Envelope.Hlc.Time ?? DateTimeOffset.MinValue;
+    public DateTimeOffset From { get; init; } = Flip?.Event.Envelope.Hlc.Time ?? DateTimeOffset.MinValue;
 }
 
 /// <summary>Evaluates many packets in one pass over the journals. Unlike <see cref="Verdicts"/>, it reports every change of a result's reason.</summary>

@@ -16,11 +16,18 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
     /// <summary>The flow's sample before this one, if attempts with this outcome have gone on since. It may lie before the time range.</summary>
     public DateTimeOffset? Previous { get; private init; }
 
+    /// <summary>The start of its minute's attempts, and which half of them it is.</summary>
+    private (DateTimeOffset First, bool IsLast) Sample { get; init; }
+
     public bool IsSuccess => Outcome == TrafficOutcome.Established;
 
     public PacketProtocol Protocol => Flow.Protocol == Icmpv6 ? PacketProtocol.Icmp : (PacketProtocol)Flow.Protocol;
 
     public ushort RequestedPort => Flow.Service?.Port ?? Flow.Port;
+
+    /// <summary>Counts each attempt once. Several routes may have it, and a later request may have got a higher count.</summary>
+    public static long CountOf(IEnumerable<Attempt> attempts) =>
+        attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.Sample), a => a.Count).Sum(counts => counts.Max());
 
     public static IEnumerable<Attempt> In(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
         from node in nodes
@@ -39,12 +46,12 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
                      let all = bucket.Attempts
                      from half in new[] { (Time: all.First, all.Count - all.Count / 2, false), (Time: all.Last, all.Count / 2, true) }
                      orderby half.Time
-                     select (bucket.Outcome, Half: half);
+                     select (bucket.Outcome, all.First, Half: half);
         Attempt? before = null;
-        foreach (var (outcome, (time, count, isLast)) in halves)
+        foreach (var (outcome, first, (time, count, isLast)) in halves)
         {
             var goesOn = isLast && count > 1 || before?.Outcome == outcome && time - before?.Time <= OutcomeFindings.MaxPause;
-            yield return before = new Attempt(node, flow.Flow, outcome, time, count) { Previous = goesOn ? before?.Time : null };
+            yield return before = new Attempt(node, flow.Flow, outcome, time, count) { Previous = goesOn ? before?.Time : null, Sample = (first, isLast) };
         }
     }
 }

@@ -11,50 +11,41 @@ internal static class Investigation
     {
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
-        var histories = new Dictionary<NodeName, NodeHistory>();
-        try
-        {
-            var reading = source.AskAsync([.. nodes, source.Home], EvidenceRoutes.Node, _ => source.Range);
-            // This request finds the agents that don't answer, with a short timeout, before their journals are fetched. Files are read meanwhile.
-            if (source.IsLive)
-                await reading;
-            var results = await ReplayAsync(source, routes, nodes, histories);
+        await using var journals = new ReplayedJournals(source);
+        var reading = source.AskAsync([.. nodes, source.Home], EvidenceRoutes.Node, _ => source.Range);
+        // This request finds the agents that don't answer, with a short timeout, before their journals are fetched. Files are read meanwhile.
+        if (source.IsLive)
             await reading;
-            var evidence = await source.AskAsync(nodes.Append(source.Home), EvidenceRoutes.Node, _ => source.Range);
-            var (rules, faults) = (new RuleFindings(source, results, histories, evidence), new NodeFindings(source, evidence));
-            var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
-            var addresses = new StaleAddressFindings(evidence, source.End);
-            foreach (var route in routes)
-            {
-                NameEndpoints(route, evidence);
-                await rules.AddToAsync(route);
-                addresses.AddTo(route);
-                faults.AddTo(route);
-                outcomes.AddTo(route);
-                await HostPortFindings.RefineAsync(source, route);
-            }
-            if (source is { Team: { } team, Contacts: { } contacts })
-                plans.ForEach(new TeamRoutes(source, team, contacts).Limit);
-            return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."), .. await GapsAsync(source, histories)];
-        }
-        finally
+        var results = await ReplayAsync(routes, nodes, journals);
+        await reading;
+        var evidence = await source.AskAsync(nodes.Append(source.Home), EvidenceRoutes.Node, _ => source.Range);
+        var (rules, faults) = (new RuleFindings(source, results, journals, evidence), new NodeFindings(source, evidence));
+        var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
+        var addresses = new StaleAddressFindings(evidence, source.End);
+        foreach (var route in routes)
         {
-            foreach (var history in histories.Values)
-                await history.DisposeAsync();
+            NameEndpoints(route, evidence);
+            await rules.AddToAsync(route);
+            addresses.AddTo(route);
+            faults.AddTo(route);
+            outcomes.AddTo(route);
+            await HostPortFindings.RefineAsync(source, route);
         }
+        if (source is { Team: { } team, Contacts: { } contacts })
+            plans.ForEach(new TeamRoutes(source, team, contacts).Limit);
+        return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."),
+            .. await GapsAsync(source, journals.At(source.Range.Since))];
     }
 
     /// <summary>The replay is repeated if it leads to further nodes, such as the one with an egress IP.</summary>
     private static async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(
-        EvidenceSource source, IReadOnlyList<Route> routes, HashSet<NodeName> nodes, Dictionary<NodeName, NodeHistory> histories)
+        IReadOnlyList<Route> routes, HashSet<NodeName> nodes, ReplayedJournals journals)
     {
         var packets = routes.SelectMany(route => route.Legs.Select(leg => leg.Packet).Append(route.FrontendPacket)).OfType<PacketQuery>().ToList();
         var results = new Dictionary<PacketQuery, List<RuleResult>>();
-        while (packets.Count > 0 && await source.JournalsAsync(nodes.Except(histories.Keys)) is { Count: > 0 } further)
+        while (packets.Count > 0 && await journals.AddAsync(nodes))
         {
-            foreach (var (node, path) in further)
-                histories[node] = await NodeHistory.OpenAsync(path, source.Cancellation);
-            results = await RuleReplay.RunAsync(histories.Values, packets, source.Range.Since, source.Range.Until, source.Cancellation);
+            results = await journals.ReplayAsync(packets);
             nodes.UnionWith(RuleFindings.FurtherNodes(results.Values.SelectMany(own => own)));
         }
         return results;

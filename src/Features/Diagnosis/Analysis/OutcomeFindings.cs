@@ -20,7 +20,9 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         var denied = route.Legs.SelectMany(leg => leg.Arrivals.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
         foreach (var (attempt, leg) in route.Attempts.Where(p => !p.Attempt.IsSuccess).Concat(denied).OrderBy(p => p.Attempt.Time))
         {
-            if ((route.Findings.Find(f => f.Explains(attempt, leg, default))
+            // A packet that is lost on the way never meets the target's policies.
+            if ((route.Findings.Find(f => f.Cause is Cause.NodeDown or Cause.BrokenPath && leg is not null && f.Explains(attempt, leg, default))
+                ?? route.Findings.Find(f => f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => !f.IsMomentary && f.Explains(attempt, leg, Attempt.Skew))) is { } finding)
                 finding.Failures = finding.Failures.Add(attempt);
             else if (attempt.Count > 0 || attempt.Outcome is not null)
@@ -210,6 +212,9 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     pod is null ? null : $"kubectl describe pod {Wording.Object(pod)}"),
             };
         }
+        // The target's journal may lack that time, so that only its flow records have the denial.
+        if (arrivals.Find(arrival => arrival.Outcome is null) is { } denial)
+            return DescribeOutcome(route, leg, [denial], period);
         var isAnswered = arrivals.Exists(a => !route.Attempts.Exists(p => p.Attempt.IsSuccess && (p.Attempt.Time - a.Time).Duration() < Attempt.Skew));
         return new Finding(Cause.BrokenPath, isAnswered
             ? $"the replies are lost on the way from {node} to {first}"

@@ -9,7 +9,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Turns the replayed rules into a route's paths and into findings.</summary>
 internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<RuleResult>> results,
-    IReadOnlyDictionary<NodeName, NodeHistory> histories, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
+    ReplayedJournals journals, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
     /// <summary>Of a verdict that flaps, only the newest changes are looked up in the journals.</summary>
     private const int MaxExplained = 5;
@@ -51,7 +51,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                     leg.Exits.Add(new Exit(period.From, exit, OriginOf(chain)));
                 }
                 leg.IsFollowed = exchange.Missing is null && exchange.Packet!.End is not (PacketOutcome.SentToPeer or PacketOutcome.Unknown);
-                var isApart = exchange.Missing is not null && route.Client.Network != leg.Target.Network && leg.Nodes.All(histories.ContainsKey);
+                var isApart = exchange.Missing is not null && route.Client.Network != leg.Target.Network && leg.Nodes.All(journals.Nodes.Contains);
                 if (isApart || exchange.Fault is not (null or PacketOutcome.Unknown))
                     Add(route.Findings, await DescribeAsync(route, leg, period, result, isExplained));
             }
@@ -122,7 +122,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     private async Task<Finding> DescribeAsync(Route route, Leg? leg, Period period, RuleResult result, bool isExplained)
     {
-        var (exchange, cancellationToken) = (result.Exchange, source.Cancellation);
+        var (exchange, histories, cancellationToken) = (result.Exchange, journals.At(result.From), source.Cancellation);
         if (leg is not null && exchange is { Ends.Target: null, Fault: PacketOutcome.Dropped { Verdict.Table: (byte)PipelineTable.Forward, Node: var node } }
             && node.State.PodCidrs.Any(cidr => cidr.Contains(leg.Address)))
         {
@@ -187,7 +187,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     private async Task<PolicyVerdict?> DenialAtTargetAsync(Leg? leg, Exchange exchange, PolicyVerdict verdict)
     {
         if (verdict.Direction != PolicyDirection.Egress || exchange is not { HasArrived: false, Ends: { Target: not null } ends }
-            || leg?.Target.Node is not { } node || !histories.TryGetValue(node, out var history))
+            || leg?.Target.Node is not { } node || !journals.At(source.End).TryGetValue(node, out var history))
             return null;
         if (!_finalStates.TryGetValue(node, out var state))
         {

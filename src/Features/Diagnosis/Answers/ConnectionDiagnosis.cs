@@ -30,7 +30,22 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         port = target.PortWith(port);
         if (protocol == PacketProtocol.Icmp && port is not null)
             throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
-        var connection = new Connection(clients, await names.TargetAsync(target, port, clients.Ends), protocol, port, isEstablished);
+        try
+        {
+            return await AskAsync(source, new Connection(clients, await names.TargetAsync(target, port, clients.Ends), protocol, port, isEstablished));
+        }
+        catch (UnknownNameException e) when (e.IsHidden)
+        {
+            // A client whose DNS lookup fails never connects, so its team can't see the destination.
+            var unresolved = new Party($"{target}", []) { Domain = target.Kind == EndKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}" };
+            if (await AskAsync(source, new Connection(clients, unresolved, protocol, port)) is { IsFailing: true } answer)
+                return answer;
+            throw;
+        }
+    }
+
+    private static async Task<DiagnosisAnswer> AskAsync(EvidenceSource source, Connection connection)
+    {
         var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
         var lookups = await Lookups.PlanAsync(source, plan);
         plan.Notes.AddRange(await Investigation.RunAsync(source, [plan, .. lookups]));
@@ -47,7 +62,9 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
-        var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes));
+        // A team's route is left out without attempts, which may be on a missing node.
+        var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
+            .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
         ImmutableArray<SilentNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new SilentNode(node, source.Missing[node]))];
         var isGone = !plan.Connection.Source.Ends.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? Gone(incidents) : incidents is [{ To: null } first, ..] ? Failing(first) : NotFailing(incidents, missing);
@@ -121,7 +138,11 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private (DiagnosisStatus, string) NotFailing(List<Incident> incidents, ImmutableArray<SilentNode> missing)
     {
         if (source.Team is { } team && plan.Routes.Count == 0)
-            return (DiagnosisStatus.Unknown, $"No attempt from {From} to {To} was recorded for namespace {team.Namespace}. Try to connect, and ask again.");
+        {
+            return (DiagnosisStatus.Unknown, TeamRoutes.IsOwn(plan.Connection.Source, team) || TeamRoutes.IsOwn(plan.Connection.Target, team)
+                ? $"No attempt from {From} to {To} was recorded. Try to connect, and ask again."
+                : $"Neither {From} nor {To} is in namespace {team.Namespace}. Ask about one of its pods or Services.");
+        }
         if (plan.Routes.Count == 0)
             return (DiagnosisStatus.Fails, $"{From} can't reach {To}: they have no addresses of the same IP family.");
         var earlier = Outages(incidents) switch

@@ -41,8 +41,9 @@ internal static class Incidents
         var period = new Period(parts[0].Finding.Period.From, parts.Max(part => part.Finding.Period.To));
         var latest = parts.MaxBy(part => (part.Finding.Period.To, part.Finding.Failures.Count))!;
         // The client's node counts as unanswered what the target's node counts as denied.
-        var attempts = parts.GroupBy(part => (part.Route, part.Finding.Leg), part => part.Finding.Failures)
-            .Sum(same => same.SelectMany(failures => failures).GroupBy(a => a.Node, a => a.Count).Select(counts => counts.Sum()).DefaultIfEmpty().Max());
+        var attempts = parts.GroupBy(part => (part.Route.Source, part.Route.Protocol, part.Finding.Leg?.Address, part.Finding.Leg?.Port),
+                part => part.Finding.Failures)
+            .Sum(same => same.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountOf).DefaultIfEmpty().Max());
         string?[] evidence = [parts[0].Finding.Origin, .. latest.Finding.Evidence, ScopeOf(parts, period), CountsOf(parts, period, attempts)];
         return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,
             [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
@@ -83,9 +84,9 @@ internal static class Incidents
     {
         var failures = parts.SelectMany(part => part.Finding.Failures).ToList();
         var successes = parts.SelectMany(part => part.Route.Attempts.Where(p => p.Attempt.IsSuccess && part.Finding.Concerns(p.Leg)), (_, p) => p.Attempt)
-            .Distinct<Attempt>(ReferenceEqualityComparer.Instance).ToList();
-        var meanwhile = successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Skew)).Sum(attempt => attempt.Count);
-        var before = successes.Where(attempt => attempt.Time - period.From < Attempt.Skew && attempt.Time < period.To).Sum(attempt => attempt.Count);
+            .ToList();
+        var meanwhile = Attempt.CountOf(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Skew)));
+        var before = Attempt.CountOf(successes.Where(attempt => attempt.Time - period.From < Attempt.Skew && attempt.Time < period.To));
         var fate = parts[0].Finding.Cause == Cause.Policy
             ? "denied"
             : Wording.List(failures.Select(a => a.Outcome is { } o ? TrafficOutcomes.NameOf(o) : "denied"), "or");

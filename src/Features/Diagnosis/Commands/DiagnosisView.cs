@@ -25,7 +25,13 @@ internal static class DiagnosisView
                 yield return $"  {line}";
         }
         if (answer.Incidents.Length > maxIncidents)
+        {
+            yield return "";
             yield return $"… and {answer.Incidents.Length - maxIncidents} more; --verbose shows all.";
+        }
+        // A cause with few attempts, such as a blocked DNS lookup, may matter most.
+        foreach (var lasting in answer.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
+            yield return $"✗ {lasting.When}: {lasting.Reason}.";
         var limits = answer.Limits.ToList();
         foreach (var line in limits.Count == 0 ? [] : limits.Select(note => $"! {note}").Prepend(""))
             yield return line;

@@ -208,18 +208,21 @@ internal sealed class NameResolver(EvidenceSource source)
         var nearest = await source.AskAsync(source.Home, EvidenceRoutes.Service, query);
         if (nearest?.RecordedSince <= query.Since)
             return nearest;
-        var others = await source.AskAsync(source.Nodes.Select(node => node.Name).Order().Take(ServiceRecorders.Count), EvidenceRoutes.Service, _ => query);
+        var others = await source.AskAsync(source.Nodes.Select(node => node.Name).Distinct().Order().Take(ServiceRecorders.Count),
+            EvidenceRoutes.Service, _ => query);
         return others.Values.Where(other => other.RecordedSince?.AddMinutes(1) < (nearest?.RecordedSince ?? DateTimeOffset.MaxValue))
             .MinBy(other => other.RecordedSince) ?? nearest;
     }
+
+    private IEnumerable<string> MissingEvidence() =>
+        source.Missing.OrderBy(node => node.Key).Take(3).Select(node => $"It may be on {node.Key}: {node.Value}.").Concat(source.Gaps.Take(3));
 
     private async Task<UnknownNameException> UnknownAsync(EndName name)
     {
         if (source.IsHidden(name.Namespace))
         {
-            var own = source.Team!.Namespace;
-            return new UnknownNameException($"no connection between namespace {own} and {name} was recorded since {Wording.Time(source.Range.Since)}. "
-                + $"Check the name and --since. A DNS lookup may have failed before it: kubectl fabric why -n {own} lists all failures.");
+            var unknown = $"no connection between namespace {source.Team!.Namespace} and {name} is known since {Wording.Time(source.Range.Since)}.";
+            return new UnknownNameException(string.Join(' ', [unknown, .. MissingEvidence(), "Check the name and --since."])) { IsHidden = true };
         }
 
         var pods = (await PodsInAsync(source.Nodes.Length <= ServiceRecorders.AllUpTo ? [] : [name.Namespace]))
@@ -238,12 +241,11 @@ internal sealed class NameResolver(EvidenceSource source)
         string?[] sentences =
         [
             $"no {what} is known since {Wording.Time(source.Range.Since)}.",
+            .. MissingEvidence(),
             UnknownNameException.Similar(name.Name, known) is [_, ..] similar
                 ? $"Did you mean {Wording.List(similar, "or")}?"
                 : "Check the name, -n and --since.",
             name.Kind == EndKind.Service && services?.RecordedSince is null ? "No node has recorded Services." : null,
-            .. source.Missing.OrderBy(node => node.Key).Take(3).Select(node => $"It may be on {node.Key}: {node.Value}."),
-            .. source.Gaps.Take(3),
         ];
         return new UnknownNameException(string.Join(' ', sentences.OfType<string>()));
     }

@@ -27,7 +27,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     public override bool IsLive => true;
 
     public override IEnumerable<string> Gaps => _restored.OrderBy(node => node.Key)
-        .SelectMany(node => node.Value.JournalGaps, (node, gap) => $"node {node.Key}: {gap}").Concat(history.Gaps).Select(Wording.Sentence);
+        .SelectMany(node => node.Value.Gaps, (node, gap) => $"node {node.Key}: {gap}").Concat(history.Gaps).Select(Wording.Sentence);
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
     public static async Task<AgentEvidence> ConnectAsync(
@@ -36,7 +36,10 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(range.Since, range.Until), cancellationToken);
         var departed = (await history.FindDepartedAsync())
             .Select(node => new KnownNode(node.Name, node.Addresses, node.PodCidrs) { LeftAt = history.LeftAt(node.Name) ?? node.To });
-        return new AgentEvidence(agent, history, departed, known, range, cancellationToken);
+        // A reinstalled node may have had other addresses.
+        var reinstalled = history.Members.Members.Where(m => m.IsFormer && m.Since >= range.Since && history.IsMember(m.Node))
+            .Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs) { LeftAt = m.Since });
+        return new AgentEvidence(agent, history, departed.Concat(reinstalled), known, range, cancellationToken);
     }
 
     public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) =>
@@ -58,6 +61,8 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         }
     }
 
+    public override ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => _restored.GetValueOrDefault(node)?.Periods ?? [];
+
     public override Task<NodeName?> FindAnnouncerAsync(IpAddress address) => Subject.FindAnnouncerAsync(agent, address, Cancellation);
 
     public void Dispose()
@@ -70,7 +75,54 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     protected override async Task<T> ReadAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
     {
         if (await RestoreAsync(node) is not null)
-            return WithEndedPods(await base.ReadAsync(node, route, query), node);
+        {
+            var restored = new RestoredEvidence(_restored[node], Nodes.Where(own => own.Name == node).Max(own => own.LeftAt), !history.IsMember(node));
+            return await Task.Run(() => restored.ReadAsync(route, query, Cancellation), Cancellation);
+        }
+
+        try
+        {
+            return await AskAgentAsync(node, route, query);
+        }
+        catch (CommandException e) when (e.IsNotFound)
+        {
+            // An agent of an earlier release can only send its journal.
+            return await base.ReadAsync(node, route, query);
+        }
+        catch (CommandException)
+        {
+            if (await history.RestoreFailedAsync(node) is null)
+                throw;
+            return await ReadAsync(node, route, query);
+        }
+    }
+
+    protected override Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) =>
+        history.SearchAsync(archive => archive.FindPodsAsync(ns, prefix, isPrefix: true, Cancellation));
+
+    protected override async Task<string> FindJournalAsync(NodeName node)
+    {
+        try
+        {
+            return await RestoreAsync(node) ?? known.GetValueOrDefault(node)
+                ?? await FetchedJournals.FetchAsync(agent, node, PathOn(node, AdminPaths.Journal), Range.Since, _fetched.Value.FullName, Cancellation);
+        }
+        catch (CommandException)
+        {
+            if (await history.RestoreFailedAsync(node) is null)
+                throw;
+            return (await RestoreAsync(node))!;
+        }
+    }
+
+    private static ImmutableArray<KnownNode> NodesOf(MembersAnswer members) =>
+    [
+        .. members.Members.Where(m => !m.IsFormer).Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs))
+            .Append(new KnownNode(members.Node, [], [])).DistinctBy(node => node.Name).OrderBy(node => node.Name != members.Node),
+    ];
+
+    private async Task<T> AskAgentAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
+    {
         var member = node == Home ? null : _members.GetValueOrDefault(node);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         if (member is { State: "unreachable" or "down" })
@@ -83,24 +135,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         {
             throw new CommandException(ExitCode.Unreachable, $"it is {member!.State}: {member.Reason}");
         }
-        catch (CommandException e) when (e.IsNotFound)
-        {
-            // An agent of an earlier release can only send its journal.
-            return await base.ReadAsync(node, route, query);
-        }
     }
-
-    protected override Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) =>
-        history.SearchAsync(archive => archive.FindPodsAsync(ns, prefix, isPrefix: true, Cancellation));
-
-    protected override async Task<string> FindJournalAsync(NodeName node) => await RestoreAsync(node) ?? known.GetValueOrDefault(node)
-        ?? await FetchedJournals.FetchAsync(agent, node, PathOn(node, AdminPaths.Journal), Range.Since, _fetched.Value.FullName, Cancellation);
-
-    private static ImmutableArray<KnownNode> NodesOf(MembersAnswer members) =>
-    [
-        .. members.Members.Where(m => !m.IsFormer).Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs))
-            .Append(new KnownNode(members.Node, [], [])).DistinctBy(node => node.Name).OrderBy(node => node.Name != members.Node),
-    ];
 
     private async Task<ImmutableArray<ConnectionEnd>> ListPodsAsync(string ns)
     {
@@ -123,22 +158,6 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         if (restored.EndsAt is { } end)
             SetEnd(node, end, history.IsMember(node));
         return (_restored[node] = restored).Journal;
-    }
-
-    /// <summary>The pods of a deleted node have ended with it, although its journal does not say so.</summary>
-    private T WithEndedPods<T>(T answer, NodeName node)
-    {
-        if (Nodes.FirstOrDefault(known => known.Name == node)?.LeftAt is not { } left || left > End)
-            return answer;
-        return answer switch
-        {
-            PodList list => (T)(object)new PodList(Ended(list.Pods)),
-            NodeEvidence evidence => (T)(object)(evidence with { Pods = Ended(evidence.Pods) }),
-            _ => answer,
-        };
-
-        ImmutableArray<ConnectionEnd> Ended(ImmutableArray<ConnectionEnd> pods) =>
-            [.. pods.Select(pod => pod.Period.IsOpen ? pod with { Period = pod.Period with { To = left } } : pod)];
     }
 
     private string PathOn(NodeName node, string path) => node == Home ? path : AgentClient.On(node, path);

@@ -86,6 +86,9 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
             .OrderBy(node => node.LeftAt ?? DateTimeOffset.MaxValue),
     ];
 
+    /// <summary>The journals of a node that was read from the archive, oldest first; none for other nodes.</summary>
+    public virtual ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => [];
+
     /// <summary>When a dead node's evidence ends; null for other nodes.</summary>
     public DateTimeOffset? EndOf(NodeName node) => _ends.TryGetValue(node, out var end) ? end : null;
 
@@ -164,7 +167,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)
     {
-        var all = nodes.Select(node => node.Name);
+        var all = nodes.Select(node => node.Name).Distinct();
         return IsLarge && await SearchIndexAsync(ns, "") is { } indexed
             ? all.Intersect(indexed.Concat((await CurrentPodsAsync(ns)).Select(pod => pod.Node).OfType<NodeName>()))
             : all;

@@ -13,10 +13,12 @@ internal sealed class TeamRoutes(EvidenceSource source, TeamScope team, TeamCont
 
     public static Remedy AskTeamOf(string ns) => new($"Send this answer to the team of namespace {ns}, which can see the details.");
 
+    public static bool IsOwn(Party party, TeamScope scope) => scope.Owns(party.Service?.Versions[^1].Service.Key) || party.Ends.Any(end => scope.Owns(end.Pod));
+
     public void Limit(RoutePlan plan)
     {
         var target = plan.Connection.Target;
-        var isOwnTarget = team.Owns(target.Service?.Versions[^1].Service.Key) || target.Ends.Any(end => team.Owns(end.Pod));
+        var isOwnTarget = IsOwn(target, team);
         foreach (var route in plan.Routes.ToList())
         {
             var isShared = IsOthers(route.Client) || !isOwnTarget;
@@ -45,7 +47,10 @@ internal sealed class TeamRoutes(EvidenceSource source, TeamScope team, TeamCont
         {
             Cause.NodeDown or Cause.BrokenPath or Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.Proxy =>
                 finding with { Remedy = AskAdministrators },
+            Cause.NoPod when finding is { Leg: null, Failures: [] } && target is { Service: null, Address: { } address } =>
+                finding with { Reason = $"no pod that is known to namespace {team.Namespace} has the address {address}" },
             _ when owner is null || owner == team.Namespace => finding,
+            Cause.WrongPort => finding with { Remedy = new Remedy("Connect to one of its ports.") },
             Cause.NoEndpoint => finding with { Evidence = [], Remedy = AskTeamOf(owner) },
             not Cause.Policy when finding.Remedy?.Command is not null => finding with { Remedy = AskTeamOf(owner) },
             _ => finding,

@@ -69,16 +69,21 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
             var isHome = node == history.Members.Node;
             try
             {
-                if (await history.RestoreAsync(node) is { } restored && TrafficFile.Beside(restored.Journal) is var file && File.Exists(file))
-                    return (TrafficReader.Read(file, node, query, cancellationToken), null, restored.Gaps.Select(gap => $"node {node}: {gap}"));
+                if (ReadRestored(await history.RestoreAsync(node)) is { } archived)
+                    return archived;
                 var path = isHome ? query.ToPath() : AgentClient.On(node, query.ToPath());
                 return ((await agent.GetAsync(path, TrafficJson.Default.TrafficAnswer, cancellationToken)).Answer, null, []);
             }
             catch (CommandException e) when (!isHome || e.ExitCode != ExitCode.Usage)
             {
-                return (null, new SilentNode(node, e.Message), []);
+                return ReadRestored(await history.RestoreFailedAsync(node)) ?? (null, new SilentNode(node, e.Message), []);
             }
         }
+
+        (TrafficAnswer?, SilentNode?, IEnumerable<string>)? ReadRestored(RestoredNode? restored) =>
+            restored is { Node: var node } && TrafficFile.Beside(restored.Journal) is var file && File.Exists(file)
+                ? (TrafficReader.Read(file, node, query, cancellationToken), null, restored.Gaps.Select(gap => $"node {node}: {gap}"))
+                : null;
     }
 
     /// <summary>Reads the files of flow records beside journals. A node without one is left out.</summary>

@@ -44,6 +44,11 @@ public sealed class DeadNodeTests(ArchiveLab lab, ITestOutputHelper output) : IC
         await UntilArchivedAsync();
         Assert.Equal(original, await AnswersAsync(scenes, until));
         await MustSayAsync("denied[^$]*it was reinstalled", "observe", "--since", "1h", "--verdict", "denied");
+        foreach (var scene in scenes)
+        {
+            await MustSayAsync($"^✗ .*when its pod ended: NetworkPolicy {scene.Ns}/lock denies it[^$]*created NetworkPolicy[^$]*it was reinstalled",
+                "why", "deploy/web", "svc/db", "-n", scene.Ns);
+        }
     });
 
     private async Task DenyAsync(Scene scene)

@@ -32,6 +32,12 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await AskAboutDeniedAsync();
         await GuessAsync();
 
+        // Without DNS, a client never gets as far as another namespace's Service.
+        own.PutPolicy("no-dns", "neighbor", "policyTypes: [Egress]");
+        await MustSayAsync($"why neighbor api.{other.Ns}.svc:80", $"^✗ .*its DNS lookup fails: NetworkPolicy {own.Ns}/no-dns", async () =>
+            await LabDns.AskAsync(
+                own["neighbor"].Namespace, DomainLab.ClusterDns(isV6), DnsWire.Query("api.example.test", isV6), within: DomainPod.Briefly) is null);
+
         // The same questions show an administrator the marker.
         foreach (var question in new[] { "observe --since 1h", "why", "why deploy/web", "policy suggest" })
             Assert.Contains(Marker, (await FabricTool.RunAsync(own.Near, [.. question.Split(' '), "-n", own.Ns])).Stdout, StringComparison.Ordinal);
@@ -128,7 +134,7 @@ public sealed class TeamIsolationTests(TeamLab lab, ITestOutputHelper output) : 
         await MustSayAsync("policies", $"guard-{_own.Ns} .*not shown");
         await MustSayAsync("policies lock --at now", $"NetworkPolicy {_own.Ns}/lock");
         await MustSayAsync("policy test --delete lock", "would be allowed again");
-        await MustSayAsync($"why {_other.AddressOf(Stranger)} {_other.AddressOf(Peer)} -p 8080", "No attempt .* was recorded");
+        await MustSayAsync($"why {_other.AddressOf(Stranger)} {_other.AddressOf(Peer)} -p 8080", "Neither .* is in namespace");
         await MustSayAsync($"why neighbor {_other.AddressOf(Peer)} -p 8080", "No attempt .* was recorded");
         await MustSayAsync($"why {Marker[..4]} db", "no pod, workload or Service");
     }

@@ -49,6 +49,28 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
         Assert.Matches(@"^\? It is not known whether .*: the evidence of node-b is missing", half.Stdout);
     }
 
+    [Fact]
+    public void An_attempt_that_two_requests_have_read_counts_once()
+    {
+        Assert.Equal(7, Diagnosis.Attempt.CountOf(Read(4, seconds: 0).Concat(Read(7, seconds: 20))));
+
+        IEnumerable<Attempt> Read(long count, int seconds)
+        {
+            var bucket = new AttemptBucket(null, new OutcomeCount(count, _clock.Now, _clock.Now.AddSeconds(seconds)));
+            return Diagnosis.Attempt.In([new(_a.Name, new NodeAttempts(true, [new FlowAttempts(_flow, [bucket])], []))], new EvidenceQuery(_clock.Now, null));
+        }
+    }
+
+    [Fact]
+    public async Task Attempts_that_are_lost_on_the_way_are_not_counted_as_denied()
+    {
+        await IsolateAsync(_b, "db-0", PolicyDirection.Ingress);
+        _clock.Pass(TimeSpan.FromMinutes(1));
+        await RecordAsync(EvidenceRecorded.Empty with { Faults = [new NodeFault(FaultKind.Underlay, _clock.Now, "No reply", _b.Name)] });
+        Attempt(TrafficOutcome.Unanswered, _a);
+        Assert.Equal("fails, brokenPath 02:02- 3, policy 02:01- 0", await DiagnoseAsync());
+    }
+
     [Theory]
     [InlineData(TrafficOutcome.Refused, true, "refused")]
     [InlineData(TrafficOutcome.Unreachable, true, "unreachable")]

@@ -1,0 +1,52 @@
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The open journals of an investigation. A node has several in a row if it was reinstalled, or if its archive has a gap.</summary>
+internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
+{
+    private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeHistory History)>> _nodes = [];
+
+    public IEnumerable<NodeName> Nodes => _nodes.Keys;
+
+    /// <summary>Each node's journal for a time.</summary>
+    public Dictionary<NodeName, NodeHistory> At(DateTimeOffset time) =>
+        _nodes.ToDictionary(node => node.Key, node => node.Value.FindLast(journal => journal.From <= time).History);
+
+    /// <returns>Whether a further node's journal could be had.</returns>
+    public async Task<bool> AddAsync(IEnumerable<NodeName> nodes)
+    {
+        var further = await source.JournalsAsync(nodes.Except(Nodes));
+        foreach (var (node, newest) in further)
+        {
+            var journals = _nodes[node] = [];
+            foreach (var (path, from) in source.PeriodsOf(node).Select(period => (period.Journal, period.From)).DefaultIfEmpty((newest, default)))
+                journals.Add((journals.Count == 0 ? DateTimeOffset.MinValue : from, await NodeHistory.OpenAsync(path, source.Cancellation)));
+        }
+
+        return further.Count > 0;
+    }
+
+    /// <summary>The replay begins again wherever a node's next journal does.</summary>
+    /// <returns>For each packet its results, oldest first.</returns>
+    public async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(IReadOnlyCollection<PacketQuery> packets)
+    {
+        var results = new Dictionary<PacketQuery, List<RuleResult>>();
+        var starts = _nodes.Values.SelectMany(journals => journals, (_, journal) => journal.From).Distinct().Order().ToList();
+        foreach (var (index, start) in starts.Index())
+        {
+            var (since, until) = (index == 0 ? source.Range.Since : start, index + 1 < starts.Count ? starts[index + 1] : source.Range.Until);
+            foreach (var (packet, part) in await RuleReplay.RunAsync(At(start).Values, packets, since, until, source.Cancellation))
+                results[packet] = [.. results.GetValueOrDefault(packet, []), part[0] with { From = start }, .. part[1..]];
+        }
+
+        return results;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var (_, history) in _nodes.Values.SelectMany(journals => journals))
+            await history.DisposeAsync();
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine.Sources;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Reads the evidence of an archived node as one, across its reinstallations and gaps.</summary>
+/// <param name="leftAt">When the node last left the cluster; null if it has not. Its journal does not say that its pods ended then.</param>
+/// <param name="isGone">Whether it has not returned.</param>
+internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt, bool isGone)
+{
+    public async Task<T> ReadAsync<T>(EvidenceRoute<T> route, EvidenceQuery query, CancellationToken cancellationToken)
+    {
+        var answer = await route.ReadAsync(node.Journal, query, cancellationToken);
+        // Flow records are in one file already, and other nodes have the Services.
+        if (answer is not (PodList or NodeEvidence or ResolvedName))
+            return answer;
+        // A range may end before the node returned.
+        if (leftAt is not null && (isGone || leftAt >= node.Periods[^1].To) && !(leftAt > query.Until))
+            answer = End(answer, leftAt.Value);
+        for (var i = node.Periods.Length - 2; i >= 0; i--)
+        {
+            var (period, next) = (node.Periods[i], node.Periods[i + 1].From);
+            var end = leftAt > period.From && leftAt < next ? leftAt.Value : next;
+            answer = Join(End(await route.ReadAsync(period.Journal, query, cancellationToken), end), answer, next);
+        }
+
+        return answer;
+    }
+
+    private static T End<T>(T answer, DateTimeOffset end)
+    {
+        return answer switch
+        {
+            PodList list => (T)(object)new PodList(Ended(list.Pods)),
+            NodeEvidence evidence => (T)(object)(evidence with
+            {
+                Pods = Ended(evidence.Pods), Faults = [.. evidence.Faults.Select(fault => fault with { To = fault.To ?? end })],
+            }),
+            _ => answer,
+        };
+
+        ImmutableArray<ConnectionEnd> Ended(ImmutableArray<ConnectionEnd> pods) =>
+            [.. pods.Select(pod => pod.Period.IsOpen ? pod with { Period = pod.Period with { To = end } } : pod)];
+    }
+
+    /// <param name="start">Of the later journal.</param>
+    private static T Join<T>(T earlier, T later, DateTimeOffset start) => (earlier, later) switch
+    {
+        (PodList first, PodList second) => (T)(object)new PodList(JoinPods(first.Pods, second.Pods, start)),
+        (ResolvedName first, ResolvedName second) => (T)(object)new ResolvedName([.. first.Answers, .. second.Answers]),
+        (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(JoinPods(first.Pods, second.Pods, start), second.Labels,
+            [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps),
+        _ => later,
+    };
+
+    /// <summary>A pod that both journals have has outlived the gap between them.</summary>
+    private static ImmutableArray<ConnectionEnd> JoinPods(ImmutableArray<ConnectionEnd> earlier, ImmutableArray<ConnectionEnd> later, DateTimeOffset start)
+    {
+        var pods = earlier.ToList();
+        foreach (var pod in later)
+        {
+            var index = pods.FindIndex(old => old.Period.To == start && old.Pod == pod.Pod && old.Addresses.SequenceEqual(pod.Addresses));
+            if (index >= 0)
+                pods[index] = pod with { Period = pod.Period with { From = pods[index].Period.From } };
+            else
+                pods.Add(pod with { Period = pod.Period.Intersect(Period.Since(start)) });
+        }
+
+        return [.. pods];
+    }
+}
