@@ -125,11 +125,11 @@ public sealed partial class OutputTests
         {
             var past = await process.StandardOutput.ReadLineAsync(deadline.Token);
             await admin.Node.HappenAsync(
-                NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("asked to"));
+                NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
             var now = await process.StandardOutput.ReadLineAsync(deadline.Token);
 
             Assert.Contains("detach requested: CNI DEL", past, StringComparison.Ordinal);
-            Assert.EndsWith("agent stopped: asked to", now, StringComparison.Ordinal);
+            Assert.EndsWith("agent stopped: shutdown was requested", now, StringComparison.Ordinal);
         }
         finally
         {
@@ -146,7 +146,7 @@ public sealed partial class OutputTests
         using var process = CliBinary.Start(admin.SocketPath, "events", "--follow", "--limit", "1");
         Assert.NotNull(await process.StandardOutput.ReadLineAsync(deadline.Token));
         process.StandardOutput.Close();
-        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("asked to"));
+        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
 
         await process.WaitForExitAsync(deadline.Token);
 

@@ -89,7 +89,7 @@ public sealed class PacketTests : IAsyncLifetime
         Assert.Contains("default/db is not attached to node-a\n  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n",
             run.Stdout, StringComparison.Ordinal);
         Assert.Equal((1, ""), (why.ExitCode, why.Stdout));
-        Assert.EndsWith("It may be on node-b: its journal was not given; add it with --journal.\n", why.Stderr, StringComparison.Ordinal);
+        Assert.EndsWith("It may be on node-b: its journal was not given; add it with --journal. Check the name, -n and --since.\n", why.Stderr, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -156,7 +156,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         }
         finally
         {
-            await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? RestartReason() ?? "asked to");
+            await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? RestartReason() ?? "shutdown was requested");
             log.Info("stopped; bridge, ports and flows stay as they are");
         }
     }

@@ -320,12 +320,12 @@ public sealed class AdminServerTests
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(deadline.Token));
 
         var first = JsonSerializer.Deserialize((await lines.ReadLineAsync(deadline.Token))!, AdminJson.Default.EventEntry)!;
-        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("asked to"));
+        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
         var second = JsonSerializer.Deserialize((await lines.ReadLineAsync(deadline.Token))!, AdminJson.Default.EventEntry)!;
 
         Assert.Equal(first.Ordering + 1, second.Ordering);
-        Assert.Equal("agent stopped: asked to", second.Text);
-        Assert.Equal("asked to", second.Payload!.Value.GetProperty("reason").GetString());
+        Assert.Equal("agent stopped: shutdown was requested", second.Text);
+        Assert.Equal("shutdown was requested", second.Payload!.Value.GetProperty("reason").GetString());
     }
 
     [Fact]

@@ -117,7 +117,7 @@ internal sealed class SimulatedNode : ICniExecutor
             Core = new RunningCore(services);
             (Cluster, _places) = (services.GetService<ClusterLink>(), services.GetService<ClusterAssignments>());
             await core.RunAsync(null, () => _ = Process.Run(() => RecoveredAsync(services)), _stopping.Token);
-            await Core.Journal.RecordStopAsync("asked to");
+            await Core.Journal.RecordStopAsync("shutdown was requested");
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
